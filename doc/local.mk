@@ -74,6 +74,7 @@ dist_internals_DATA = \
 	doc/internals/data-test.md \
 	doc/internals/architecture.md \
 	doc/internals/backup-format.md \
+	doc/internals/batches.md \
 	doc/internals/chaos-tests.md \
 	doc/internals/crash-tests.md \
 	doc/internals/lifecycle.dot \

@@ -120,15 +120,17 @@ static void
 begin_engine(qm_agent *a)
 {
     qm__engine_free(a->engine);
-    a->engine = qm__engine_new(&(qm_engine_setup){.params = &a->params,
-                                                  .action = a->action->name,
-                                                  .resource = a->resource,
-                                                  .began = a->began,
-                                                  .timeout_ms = a->timeout_ms,
-                                                  .report = on_report,
-                                                  .report_opaque = a,
-                                                  .scheduled = true,
-                                                  .names_log = true});
+    a->engine =
+        qm__engine_new(&(qm_engine_setup){.params = &a->params,
+                                          .action = a->action->name,
+                                          .resource = a->resource,
+                                          .began = a->began,
+                                          .timeout_ms = a->timeout_ms,
+                                          .report = on_report,
+                                          .report_opaque = a,
+                                          .routine = a->watched && !a->probe,
+                                          .scheduled = true,
+                                          .names_log = true});
 }
 
 static void

@@ -20,7 +20,7 @@
 #include "base/fail.h"
 #include "agent.h"
 #include "engine/migrate/queue-wait.h"
-#include "engine/migrate/worker.h"
+#include "engine/state/worker.h"
 
 #define LATER      "QM_START_LATER"
 #define BEGIN_TIME (10 * QM_S) /* until it has the VM's lock */

@@ -9,6 +9,7 @@
 #include "agent.h"
 #include "monitors.h"
 #include "base/log.h"
+#include "base/daemon.h"
 
 static const char *
 get(char *const *environment, const char *name)
@@ -107,6 +108,9 @@ run_with_params(qm_agent *a, char *const *environment)
         return validate(a, config);
     if (a->action->run != qm__do_monitor || a->probe) /* not every 10 s */
         log_problems(a, config);
+    if (a->action->run == qm__do_start ||
+        (a->action->run == qm__do_monitor && a->probe))
+        qm__rush_note(QM_RUSH_TIME);
     qm__stop_params_keep(a, environment);
     code = qm__config_check_vault(config, &why) ? a->action->run(a)
                                                 : run_without_vault(a, why);

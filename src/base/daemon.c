@@ -4,10 +4,12 @@
  * Files, so that nobody ever waits for the daemon.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <unistd.h>
 #include "daemon.h"
 #include "runtime.h"
 
+#define RUSH    "rush"   /* has the time when it ends */
 #define REQUEST "probed" /* an older quickmigd watches this name, too */
 
 static bool
@@ -45,4 +47,34 @@ qm__reconcile_requested(void)
     g_autofree char *path = g_build_filename(qm__run_dir(), REQUEST, NULL);
 
     return unlink(path) == 0;
+}
+
+static int64_t
+rush_end(const char *path)
+{
+    g_autofree char *text = NULL;
+
+    return g_file_get_contents(path, &text, NULL, NULL)
+               ? g_ascii_strtoll(text, NULL, 10)
+               : 0;
+}
+
+void
+qm__rush_note(int64_t time)
+{
+    g_autofree char *path = g_build_filename(qm__run_dir(), RUSH, NULL);
+    int64_t end = qm__deadline_in(time);
+    g_autofree char *text = g_strdup_printf("%" PRIi64, end);
+
+    if (end > rush_end(path) + QM_S / 2)
+        (void) g_file_set_contents(path, text, -1,
+                                   NULL); /* else nobody waits */
+}
+
+bool
+qm__rush_lasts(void)
+{
+    g_autofree char *path = g_build_filename(qm__run_dir(), RUSH, NULL);
+
+    return !qm__passed(rush_end(path));
 }

@@ -7,6 +7,7 @@
  * This node's quickmigd, as other processes see it.
  */
 #include <stdbool.h>
+#include "timeouts.h"
 
 /* It holds this file of the run directory locked. */
 #define QM_DAEMON_LOCK   "node.lock"
@@ -18,5 +19,12 @@ bool qm__reporter_runs(void);
 void qm__reconcile_request(void);
 /* Has that happened since the last call? */
 bool qm__reconcile_requested(void);
+
+/* A VM is started or probed here, or migrating or failing over anywhere, for at
+ * least that @time. */
+void qm__rush_note(int64_t time);
+/* Background work should wait meanwhile. */
+bool qm__rush_lasts(void);
+#define QM_RUSH_TIME (3 * QM_S)
 
 #endif

@@ -6,7 +6,7 @@
 /*
  * The program quickmig without its main().
  */
-#include "ops/move/move-batch.h"
+#include "ops/move/move.h"
 #include "options.h"
 #include "terminal/output.h"
 

@@ -42,8 +42,8 @@ print_plan(const qm_balance_result *r, GString *out)
 static bool
 has_moved(const qm_balance_result *r, guint i)
 {
-    return i < r->batch.moves->len &&
-           g_array_index(r->batch.moves, qm_batch_move, i).moved;
+    return i < r->moves->len &&
+           g_array_index(r->moves, qm_move, i).error == NULL;
 }
 
 static void
@@ -93,7 +93,7 @@ print(const cli_options *o, const qm_balance_result *r, cli_output *out)
                                      "node is close enough");
     else if (!o->dry_run)
         g_string_append_printf(out->text, "%u VMs moved\n",
-                               qm__batch_moved(&r->batch));
+                               qm__batch_moved(r->moves));
 }
 
 static bool

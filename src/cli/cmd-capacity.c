@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include "cli.h"
 #include "effects.h"
-#include "ops/placement/hosts.h"
-#include "ops/vault/pool.h"
+#include "ops/plan/hosts.h"
+#include "ops/lookup/pool.h"
 
 #define MIB UINT64_C(1048576)
 

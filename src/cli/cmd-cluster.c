@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/cluster/cluster-power.h"
+#include "ops/placement/cluster-power.h"
 #include "pacemaker/model/cib-model.h"
 
 #define HOLD_MIN 10 /* seconds */

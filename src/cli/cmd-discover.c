@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/check/discover.h"
+#include "ops/plan/discover.h"
 
 /* --- text ---------------------------------------------------------------- */
 

@@ -8,9 +8,9 @@
 #include "cli.h"
 #include "cmd-vm.h"
 #include "base/share-files.h"
-#include "ops/vm/move-disk.h"
+#include "ops/data/move-disk.h"
 #include "ops/unprotect/release-disks.h"
-#include "ops/data/holder.h"
+#include "ops/remote/holder.h"
 #include "vault/vault-backend.h"
 
 static void

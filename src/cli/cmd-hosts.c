@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cli.h"
 #include "effects.h"
-#include "ops/placement/hosts.h"
+#include "ops/plan/hosts.h"
 
 #define STARS 5
 

@@ -7,7 +7,7 @@
 #include "base/timeouts.h"
 #include "cli.h"
 #include "ops/vm/power.h"
-#include "ops/data/holder.h"
+#include "ops/remote/holder.h"
 
 static char *
 describe(qm_power_action action, const qm_power_result *r)

@@ -8,7 +8,7 @@
 #include "cmd-vm.h"
 #include "ops/backup/backup-check.h"
 #include "ops/data/clone.h"
-#include "ops/data/holder.h"
+#include "ops/remote/holder.h"
 #include "ops/backup/restore.h"
 #include "ops/remote/fields.h"
 #include "ops/remote/remote.h"

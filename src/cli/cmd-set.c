@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cmd-vm.h"
 #include "config/param-table.h"
-#include "ops/resource/set-params.h"
+#include "ops/vm/set-params.h"
 
 static void
 print_json(const qm_set_result *r, bool dry_run, JsonBuilder *b)

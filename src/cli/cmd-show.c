@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cmd-vm.h"
 #include "domain/hardware.h"
-#include "ops/resource/policy.h"
+#include "ops/vm/policy.h"
 #include "ops/status/vm-details.h"
 #include "ops/diagnose/share-status.h"
 

@@ -8,7 +8,7 @@
 #include "cmd-vm.h"
 #include "base/timeouts.h"
 #include "domain/snapshots.h"
-#include "ops/data/holder.h"
+#include "ops/remote/holder.h"
 #include "ops/data/snapshot.h"
 #include "ops/remote/fields.h"
 #include "virt/vm-snapshots.h"

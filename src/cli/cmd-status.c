@@ -8,7 +8,7 @@
 #include <string.h>
 #include "cli.h"
 #include "engine/definition/disk-sources.h"
-#include "ops/status/cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 #include "ops/definition/disk-overrides.h"
 #include "ops/diagnose/vm-problems.h"
 #include "pacemaker/drain-record.h"

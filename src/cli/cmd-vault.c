@@ -8,9 +8,9 @@
 #include "base/uuid-text.h"
 #include "cli.h"
 #include "editor.h"
-#include "ops/vault/vault-contents.h"
+#include "ops/remote/vault-contents.h"
 #include "ops/definition/vault-edit.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 
 /* --- show --- */
 

@@ -7,7 +7,7 @@
  * The guest's pause in the output of protect and unprotect.
  */
 #include <json-glib/json-glib.h>
-#include "ops/protect/handover-plan.h"
+#include "ops/handover/handover-plan.h"
 
 /* One line, if @vm was paused, or would be. */
 void cli_handover_print(const char *vm, const qm_handover_plan *plan,

@@ -6,7 +6,7 @@
 /*
  * Migrations as text and JSON.
  */
-#include "ops/status/migrations.h"
+#include "ops/lookup/migrations.h"
 #include "terminal/output.h"
 
 /* "[#####.....] 45 %", without a terminal's codes. */

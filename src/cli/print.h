@@ -9,7 +9,7 @@
 #include "ops/diagnose/outage.h"
 #include "terminal/terminal.h"
 #include "vault/source-note.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 
 /* Adds "disks_now" and its siblings to the object that is open. */
 void cli_disks_now_json(JsonBuilder *b, const qm_source_note *note);

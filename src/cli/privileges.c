@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/runtime.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "privileges.h"
 #include "base/share.h"
 

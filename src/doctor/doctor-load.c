@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 #include "doctor.h"
 #include "rating/facts.h"

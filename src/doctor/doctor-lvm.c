@@ -9,7 +9,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "doctor.h"
-#include "ops/check/lvm.h"
+#include "ops/lookup/lvm.h"
 
 #define CALL (20 * QM_S)
 

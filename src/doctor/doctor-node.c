@@ -6,14 +6,14 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "doctor.h"
 #include "domain/edit/marks.h"
 #include "domain/edit/tpm.h"
 #include "engine/guest/permit.h"
 #include "engine/definition/working-copy.h"
 #include "ops/diagnose/vm-problems.h"
-#include "engine/data/idle-copy.h"
+#include "engine/action/idle-copy.h"
 
 #define ATTRIBUTE      "quickmig-initiator" /* set by quickmigd */
 #define KNOWS_KEEP_TPM 8009000 /* virsh, as libvirt counts versions */

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "doctor.h"
-#include "ops/placement/hosts.h"
+#include "ops/plan/hosts.h"
 #include "ops/diagnose/vm-problems.h"
 #include "rating/uplinks.h"
 

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "doctor.h"
 #include "image/room.h"
 #include "pacemaker/edit/stop-hold.h"

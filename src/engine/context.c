@@ -5,6 +5,7 @@
  * and XML that are read once.  Nothing here calls another part of the engine.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
 #include "base/fail.h"
@@ -12,7 +13,7 @@
 #include "base/crash.h"
 #include "base/strv.h"
 #include "engine/definition/disk-sources.h"
-#include "engine/hotplug/iscsi/ungated-luns.h"
+#include "engine/definition/hotplug/iscsi/ungated-luns.h"
 
 bool
 qm__engine_has(const qm_engine *e, qm_engine_flag flag)
@@ -270,4 +271,24 @@ qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
     ok = qm__local_write(qm_vault_get_url(e->vault), &note, error);
     QM_CRASH_POINT(generation == 0 ? "noted-begin" : "noted");
     return ok;
+}
+
+#define SEEN "seen" /* note: when a monitor read the vault */
+
+void
+qm__engine_seen(qm_engine *e)
+{
+    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", qm__now());
+
+    /* Without it the next monitor reads the vault, too. */
+    (void) qm__note_write(qm__engine_uuid(e), SEEN, text, NULL);
+}
+
+int64_t
+qm__seen_ago(const uint8_t *uuid)
+{
+    g_autofree char *text = qm__note_read(uuid, SEEN);
+    int64_t then = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
+
+    return then > 0 && then <= qm__now() ? qm__now() - then : INT64_MAX;
 }

@@ -9,13 +9,13 @@
  */
 #include "engine.h"
 #include "domain/domxml.h"
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "hints/hints.h"
 #include "image/image-crypt.h"
 #include "image/image.h"
 #include "virt/live.h"
 #include "local.h"
-#include "engine/migrate/queue.h"
+#include "engine/state/queue.h"
 #include "base/mounts.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -46,7 +46,7 @@ struct qm_engine {
     void *report_opaque;
     bool urgent;
     bool names_log;
-    bool scheduled;
+    bool routine, scheduled;
 
     qm_cluster *cluster;
     qm_vault *vault;
@@ -170,6 +170,8 @@ bool qm__engine_acquire(qm_engine *e, qm_right_fn right, int64_t deadline,
                         GError **error);
 /* The same with qm__right_own(), unless it is acquired already. */
 bool qm__engine_need_vault(qm_engine *e, int64_t deadline, GError **error);
+/* Limits the vault's next calls by the action's time. */
+void qm__engine_time_vault(qm_engine *e);
 /* Right of an owner: the record is this node's, or nobody's. */
 bool qm__right_own(const qm_record *record, void *engine, GError **error);
 
@@ -346,6 +348,8 @@ bool qm__engine_pause_begins(qm_engine *e);
 void qm__engine_pause_ours(qm_engine *e);
 /* It runs again, or is gone. */
 void qm__engine_pause_ended(qm_engine *e);
+/* Was it paused by somebody else? */
+bool qm__engine_is_suspended(qm_engine *e, qm_vm_state state);
 /* Resumes the guest, and records that. */
 bool qm__engine_unpause(qm_engine *e, GError **error);
 /* Has a save or start paused it, and not ended yet? */

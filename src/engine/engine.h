@@ -31,6 +31,7 @@ typedef struct {
     void *report_opaque;
     bool urgent;    /* storage that denies access is not waited for */
     bool names_log; /* once open, log lines name the VM and this node */
+    bool routine; /* a recurring monitor, while quickmigd watches for changes */
     bool scheduled; /* it is one of Pacemaker's actions */
 } qm_engine_setup;
 

@@ -3,31 +3,63 @@
 # The actions: start, stop, monitor, migrate.
 
 src_libqmcore_la_SOURCES += \
+	src/engine/access/acquire.c \
+	src/engine/access/disk-identity.c \
+	src/engine/access/file/file-owners.c \
+	src/engine/access/file/file-owners.h \
+	src/engine/access/file/file-shield.c \
+	src/engine/access/file/file-shield.h \
+	src/engine/access/file/nfs-takeover.c \
+	src/engine/access/file/nfs-takeover.h \
+	src/engine/access/file/nfs-unblock.c \
+	src/engine/access/file/nfs-unblock.h \
+	src/engine/access/iscsi/disk-leftovers.c \
+	src/engine/access/iscsi/disk-leftovers.h \
+	src/engine/access/iscsi/gate-client-internal.h \
+	src/engine/access/iscsi/gate-client.c \
+	src/engine/access/iscsi/gate-client.h \
+	src/engine/access/iscsi/gate-start.c \
+	src/engine/access/iscsi/lun-release.c \
+	src/engine/access/iscsi/lun-session.c \
+	src/engine/access/iscsi/lun-session.h \
+	src/engine/access/iscsi/reserved.c \
+	src/engine/access/iscsi/reserved.h \
+	src/engine/access/iscsi/vhost-queues.c \
+	src/engine/access/vault/image-secret.c \
+	src/engine/access/vault/vault-mount.c \
 	src/engine/action/adopt.c \
 	src/engine/action/adopt.h \
+	src/engine/action/clear-failure.c \
+	src/engine/action/engine-open.c \
+	src/engine/action/idle-copy.c \
+	src/engine/action/idle-copy.h \
 	src/engine/action/in-place.c \
 	src/engine/action/in-place.h \
-	src/engine/action/early-boot.c \
+	src/engine/action/monitor-pause.c \
 	src/engine/action/monitor.c \
 	src/engine/action/postpone.c \
 	src/engine/action/postpone.h \
 	src/engine/action/probe.c \
 	src/engine/action/reclaim.c \
 	src/engine/action/reclaim.h \
-	src/engine/action/restore.c \
+	src/engine/action/source.c \
 	src/engine/action/start.c \
-	src/engine/action/stop-request.c \
-	src/engine/action/stop-request.h \
 	src/engine/action/stop.c \
 	src/engine/action/validate.c \
 	src/engine/action/without-vault.c \
+	src/engine/boot/domain.c \
+	src/engine/boot/early-boot.c \
+	src/engine/boot/restore.c \
+	src/engine/boot/shutdown.c \
+	src/engine/boot/shutdown.h \
+	src/engine/boot/start-disks.c \
+	src/engine/boot/watermark.c \
+	src/engine/boot/watermark.h \
 	src/engine/context.c \
 	src/engine/data/data-job.c \
 	src/engine/data/data-job.h \
 	src/engine/data/disk-state.c \
 	src/engine/data/disk-state.h \
-	src/engine/data/idle-copy.c \
-	src/engine/data/idle-copy.h \
 	src/engine/data/image-stamps.c \
 	src/engine/data/image-stamps.h \
 	src/engine/data/journal.c \
@@ -40,43 +72,27 @@ src_libqmcore_la_SOURCES += \
 	src/engine/definition/checkpoints.c \
 	src/engine/definition/copy-edits.c \
 	src/engine/definition/copy-edits.h \
-	src/engine/definition/definition-sync.c \
-	src/engine/definition/definition-sync.h \
-	src/engine/definition/start-disks.c \
 	src/engine/definition/disk-sources.c \
 	src/engine/definition/disk-sources.h \
+	src/engine/definition/hotplug/attach.c \
+	src/engine/definition/hotplug/attach.h \
+	src/engine/definition/hotplug/disk-move-begin.c \
+	src/engine/definition/hotplug/disk-move.c \
+	src/engine/definition/hotplug/disk-move.h \
+	src/engine/definition/hotplug/iscsi/ungated-luns.c \
+	src/engine/definition/hotplug/iscsi/ungated-luns.h \
 	src/engine/definition/overlay-check.c \
 	src/engine/definition/resource-size.c \
 	src/engine/definition/working-copy.c \
 	src/engine/definition/working-copy.h \
-	src/engine/engine-open.c \
 	src/engine/engine-private.h \
-	src/engine/engine.c \
 	src/engine/engine.h \
 	src/engine/fencing/attached/fencing-attached.c \
 	src/engine/fencing/fencing.h \
 	src/engine/fencing/file/fencing-file.c \
 	src/engine/fencing/file/fencing-file.h \
-	src/engine/fencing/file/file-owners.c \
-	src/engine/fencing/file/file-owners.h \
-	src/engine/fencing/file/file-shield.c \
-	src/engine/fencing/file/file-shield.h \
 	src/engine/fencing/file/lock-wait.c \
-	src/engine/fencing/file/nfs-takeover.c \
-	src/engine/fencing/file/nfs-takeover.h \
-	src/engine/fencing/file/nfs-unblock.c \
-	src/engine/fencing/file/nfs-unblock.h \
 	src/engine/fencing/iscsi/fencing-gate.c \
-	src/engine/fencing/iscsi/gate-client-internal.h \
-	src/engine/fencing/iscsi/gate-client.c \
-	src/engine/fencing/iscsi/gate-client.h \
-	src/engine/fencing/iscsi/gate-start.c \
-	src/engine/fencing/iscsi/lun-release.c \
-	src/engine/fencing/iscsi/lun-session.c \
-	src/engine/fencing/iscsi/lun-session.h \
-	src/engine/fencing/iscsi/reserved.c \
-	src/engine/fencing/iscsi/reserved.h \
-	src/engine/fencing/iscsi/vhost-queues.c \
 	src/engine/fencing/methods.c \
 	src/engine/fencing/rbd/fencing-rbd.c \
 	src/engine/fencing/rbd/rbd-note.c \
@@ -87,8 +103,9 @@ src_libqmcore_la_SOURCES += \
 	src/engine/firmware/firmware-steps.c \
 	src/engine/firmware/firmware-vault.c \
 	src/engine/firmware/firmware.h \
+	src/engine/give-way.c \
+	src/engine/give-way.h \
 	src/engine/guest/adapt-to-node.c \
-	src/engine/guest/domain.c \
 	src/engine/guest/health.c \
 	src/engine/guest/health.h \
 	src/engine/guest/libvirt-jobs.c \
@@ -98,34 +115,16 @@ src_libqmcore_la_SOURCES += \
 	src/engine/guest/pause-and-clock.c \
 	src/engine/guest/permit.c \
 	src/engine/guest/permit.h \
-	src/engine/guest/shutdown.c \
-	src/engine/guest/shutdown.h \
-	src/engine/hotplug/attach.c \
-	src/engine/hotplug/attach.h \
-	src/engine/hotplug/disk-journal.c \
-	src/engine/hotplug/disk-journal.h \
-	src/engine/hotplug/disk-move-begin.c \
-	src/engine/hotplug/disk-move.c \
-	src/engine/hotplug/disk-move.h \
-	src/engine/hotplug/iscsi/ungated-luns.c \
-	src/engine/hotplug/iscsi/ungated-luns.h \
 	src/engine/integrity/disk-fingerprints.c \
 	src/engine/integrity/disk-fingerprints.h \
-	src/engine/integrity/disk-identity.c \
 	src/engine/integrity/ownership.c \
 	src/engine/integrity/ownership.h \
 	src/engine/integrity/shared-disks.c \
 	src/engine/integrity/shared-disks.h \
 	src/engine/integrity/shared-paths.c \
 	src/engine/integrity/shared-paths.h \
-	src/engine/integrity/vault-mount.c \
-	src/engine/integrity/watermark.c \
-	src/engine/integrity/watermark.h \
-	src/engine/give-way.c \
-	src/engine/give-way.h \
 	src/engine/local.c \
 	src/engine/local.h \
-	src/engine/migrate/clear-failure.c \
 	src/engine/migrate/destination.c \
 	src/engine/migrate/direct/direct-destination.c \
 	src/engine/migrate/direct/direct-source.c \
@@ -134,22 +133,14 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/hung-disks.c \
 	src/engine/migrate/queue-wait.c \
 	src/engine/migrate/queue-wait.h \
-	src/engine/migrate/queue.c \
-	src/engine/migrate/queue.h \
 	src/engine/migrate/save.c \
-	src/engine/migrate/source.c \
 	src/engine/migrate/transport-table.c \
 	src/engine/migrate/transport.c \
 	src/engine/migrate/transport.h \
-	src/engine/migrate/vault/image-secret.c \
 	src/engine/migrate/vault/save-start.c \
 	src/engine/migrate/vault/save-start.h \
 	src/engine/migrate/vault/save-stream.c \
 	src/engine/migrate/vault/transport-vault.c \
-	src/engine/migrate/worker.c \
-	src/engine/migrate/worker.h \
-	src/engine/outage/guest-events.c \
-	src/engine/outage/guest-events.h \
 	src/engine/outage/lost-disks.c \
 	src/engine/outage/lost-disks.h \
 	src/engine/outage/share-outage.c \
@@ -158,9 +149,22 @@ src_libqmcore_la_SOURCES += \
 	src/engine/outage/start-failure.h \
 	src/engine/outage/storage-wait.c \
 	src/engine/outage/storage-wait.h \
+	src/engine/record/guest-events.c \
+	src/engine/record/guest-events.h \
+	src/engine/record/transition.c \
 	src/engine/rehearsal/rehearse-disks.c \
 	src/engine/rehearsal/rehearse-host.c \
 	src/engine/rehearsal/rehearse.c \
 	src/engine/rehearsal/rehearse.h \
 	src/engine/rehearsal/trial.h \
+	src/engine/state/definition-sync.c \
+	src/engine/state/definition-sync.h \
+	src/engine/state/disk-journal.c \
+	src/engine/state/disk-journal.h \
+	src/engine/state/queue.c \
+	src/engine/state/queue.h \
+	src/engine/state/stop-request.c \
+	src/engine/state/stop-request.h \
+	src/engine/state/worker.c \
+	src/engine/state/worker.h \
 	$(NULL)

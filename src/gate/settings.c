@@ -14,7 +14,7 @@
 #include "base/runtime.h"
 #include "base/secret.h"
 #include "storage/iscsi/ways.h"
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "settings.h"
 
 #define INPUT_MAX         (64 * 1024) /* bytes */

@@ -6,7 +6,7 @@
 /*
  * The gate's states as a constant table and a pure function.
  */
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "nbd-proto.h"
 
 typedef enum {

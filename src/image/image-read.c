@@ -124,17 +124,20 @@ next_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
 /* The writer has been caught up with: no more than the next header is looked at
  * until it is there, the writer needs the storage more. */
 static bool
-nap(qm_image_reader *r, int64_t read_began, const qm_ahead_patience *p,
-    GError **error)
+nap(qm_image_reader *r, int64_t waits_since, int64_t read_began,
+    const qm_ahead_patience *p, GError **error)
 {
     struct pollfd threads = {.fd = p->wake_fd, .events = POLLIN};
     int64_t ms = 2 * (qm__now() - read_began) / QM_MS;
+    /* A pre-copy may stand still for long. */
+    int64_t least =
+        CLAMP((qm__now() - waits_since) / QM_MS / 25, FOLLOW_MS, 40);
 
     r->ahead = 0;
     r->there = 0;
     (void) poll(&threads, 1,
-                (int) CLAMP(ms, FOLLOW_MS,
-                            10 * FOLLOW_MS)); /* a signal may shorten it */
+                (int) MAX(MIN(ms, 10 * FOLLOW_MS),
+                          least)); /* a signal may shorten it */
     return qm__ahead_may_wait(p, error) &&
            qm__ahead_seek(r->log, qm__ahead_position(r->log), p, error);
 }
@@ -144,6 +147,7 @@ static bool
 follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
              qm_chunk *ret_chunk, const uint8_t **ret_payload, GError **error)
 {
+    int64_t since = qm__now();
     bool napped = false;
 
     for (;;) {
@@ -156,7 +160,7 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
         if (!follow || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
             return qm__propagate(error, &why);
         napped = true;
-        if (!nap(r, began, p, error))
+        if (!nap(r, since, began, p, error))
             return false;
     }
     /* Reading ahead of a writer that is waited for reads what is not there,

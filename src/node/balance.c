@@ -50,22 +50,17 @@ is_my_turn(const qm_spread *s, const qm_told *told, const char *self)
     return false;
 }
 
-static bool
-move_in_child(const qm_op_context *ctx, const qm_move_request *request)
+static void
+on_ended(void *opaque, const qm_move_result *result, const GError *error)
 {
-    g_auto(qm_move_result) result = {0};
-    g_autoptr(GError) why = NULL;
-
-    if (qm__op_move(ctx, request, &result, &why))
-        return true;
-    qm__info("balance: %s", why->message);
-    return false;
+    if (error != NULL)
+        qm__info("balance: %s", error->message);
 }
 
 int
 qm__balance_main(void)
 {
-    const qm_balance_request request = {.batch.move = move_in_child};
+    const qm_balance_request request = {.batch.each.ended = on_ended};
     cli_options o = {
         .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
     g_auto(qm_balance_result) result = {0};

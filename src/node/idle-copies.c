@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Looks after the working copies of VMs that are off (engine/data/idle-copy.h):
- * stores their edits, removes those that have lost their right, and defines the
- * VMs that no other node holds.  The work is done in a child, which may hang.
+ * Looks after the working copies of VMs that are off
+ * (engine/action/idle-copy.h): stores their edits, removes those that have lost
+ * their right, and defines the VMs that no other node holds.  The work is done
+ * in a child, which may hang.
  */
 #include "config.h"
 #include <sys/stat.h>
@@ -17,11 +18,11 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "engine/data/data-job.h"
-#include "engine/data/idle-copy.h"
+#include "engine/action/idle-copy.h"
 #include "engine/local.h"
-#include "ops/data/holder.h"
+#include "ops/remote/holder.h"
 #include "ops/op.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/list.h"
@@ -127,6 +128,11 @@ sweep(GArray *orphans)
     bool any = orphans->len > 0;
     qm_node self;
 
+    if (!any &&
+        !qm__cib_may_match(
+            "configuration//nvpair[@name='target-role' and @value!='Started']",
+            qm__op_deadline(&ctx)))
+        return;
     if (!qm__cib_load(qm__op_deadline(&ctx), &cib, NULL) || !cib->quorum)
         return;
     QM_EACH (r, cib->primitives)

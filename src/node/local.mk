@@ -33,8 +33,6 @@ src_node_quickmigd_SOURCES = \
 	src/node/requests.h \
 	src/node/rbd/stale-guests.c \
 	src/node/reconcile/apply.c \
-	src/node/reconcile/attribute-rate.c \
-	src/node/reconcile/attribute-rate.h \
 	src/node/reconcile/attributes.c \
 	src/node/reconcile/attributes.h \
 	src/node/reconcile/guest-end.c \

@@ -27,6 +27,7 @@
 #include "requests.h"
 #include "idle-copies.h"
 #include "node/reporter/reporter.h"
+#include "ops/registry.h"
 
 #define EXIT_BAD_USE 2
 /* One that was killed may have left it to a child that it had just forked. */
@@ -34,7 +35,8 @@
 #define OPEN_AT_MOST (5 * QM_S)
 #define TRY_AGAIN_S  2  /* while corosync is away */
 #define SURVEY_S     30 /* between surveys */
-#define LOOK_S       2  /* between looks at who is there */
+#define SHARE_S      8
+#define LOOK_S       2 /* between looks at who is there */
 
 typedef struct {
     GMainLoop *loop;
@@ -46,10 +48,10 @@ typedef struct {
     qm_listener *events; /* NULL: this node's name is not known yet */
     GPid survey_pid;     /* 0: none is under way */
     guint daemons;       /* quickmigds in the cluster at the last look */
-    bool survey_due;     /* a node has left, or a vault has changed */
-    int fencing;         /* of qm__fencing_watch() */
-    qm_kept *watcher;    /* of disks */
-    char *uplinks;       /* of qm__uplinks_poll() */
+    int64_t news_at;  /* a node has left, or a vault has changed; 0: surveyed */
+    int fencing;      /* of qm__fencing_watch() */
+    qm_kept *watcher; /* of disks */
+    char *uplinks;    /* of qm__uplinks_poll() */
     bool foreground;
 } node;
 
@@ -61,6 +63,7 @@ leave_seat(node *n)
     if (n->watch != 0)
         (void) g_source_remove(n->watch);
     n->watch = 0;
+    qm__cluster_share_nodes(false);
     g_clear_pointer(&n->peer, qm__peer_close);
     g_clear_pointer(&n->moves, qm__moves_free);
 }
@@ -78,10 +81,12 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__pool_trial_handle(n->self, &m);
         qm__moves_handle(n->moves, &m);
         qm__requests_handle(n->self, &m);
+        if (m.kind == QM_MESSAGE_PROGRESS)
+            qm__rush_note(QM_RUSH_TIME);
         if (m.kind == QM_MESSAGE_CHANGED) {
             qm__definitions_expire(m.job.uuid);
             qm__idle_copies_expire(m.job.uuid);
-            n->survey_due = true;
+            n->news_at = qm__now();
         }
     }
     if (!qm__peer_lost(n->peer))
@@ -148,20 +153,45 @@ survey(gpointer data)
     return G_SOURCE_CONTINUE;
 }
 
+static gboolean
+share_nodes(gpointer data)
+{
+    qm__cluster_share_nodes(((const node *) data)->peer != NULL);
+    return G_SOURCE_CONTINUE;
+}
+
+static bool
+is_batch_running(void)
+{
+    static const char *const names[] = {"balance", "drain",   "move",
+                                        "protect", "undrain", NULL};
+    g_autoptr(GArray) ops = qm__ops_of_cluster();
+
+    QM_EACH_ITEM (const qm_running_op, op, ops)
+        if (g_strv_contains(names, op->operation))
+            return true;
+    return false;
+}
+
 /* A node that may have been the last one to take some VM. */
 static gboolean
 look_for_leavers(gpointer data)
 {
     node *n = data;
     guint now = n->peer != NULL ? qm__peer_daemons(n->peer) : 0;
+    bool left = now < n->daemons && now > 0;
+    bool uplinks = qm__uplinks_poll(&n->uplinks);
 
-    n->survey_due |= now < n->daemons && now > 0;
-    n->survey_due |= qm__attributes_need_survey();
-    n->survey_due |= qm__uplinks_poll(&n->uplinks);
-    if (n->survey_due &&
-        n->survey_pid == 0) { /* one under way has not seen it */
-        n->survey_due = false;
-        (void) survey(n);
+    if (left || is_batch_running())
+        qm__rush_note(QM_RUSH_TIME);
+    if (uplinks)
+        qm__survey_hurry();
+    if (qm__attributes_need_survey() || left || uplinks)
+        n->news_at = qm__now();
+    if (n->news_at != 0 && n->survey_pid == 0) {
+        if (qm__survey_began() <= n->news_at)
+            (void) survey(n);
+        n->news_at = 0;
     }
     if (now > n->daemons) /* it has a new boot */
         qm__fencing_look(n->fencing);
@@ -207,7 +237,9 @@ serve(node *n)
     if (take_seat(n) == G_SOURCE_CONTINUE)
         (void) g_timeout_add_seconds(TRY_AGAIN_S, take_seat, n);
     (void) g_timeout_add_seconds(SURVEY_S, survey, n);
+    qm__survey_hurry();
     (void) survey(n);
+    (void) g_timeout_add_seconds(SHARE_S, share_nodes, n);
     (void) g_timeout_add_seconds(LOOK_S, look_for_leavers, n);
     g_main_loop_run(n->loop);
     qm__notice("ends");
@@ -251,7 +283,13 @@ send_main(void)
 static int
 spread_main(void)
 {
+    int64_t deadline = qm__deadline_in(OPEN_AT_MOST);
+    g_autoptr(qm_cluster) cluster = NULL;
+
     qm__reporter_ensure();
+    if (qm__cluster_open(deadline, &cluster,
+                         NULL)) /* or the first probe does */
+        (void) qm__cluster_publish_boot(cluster, deadline, NULL);
     return qm__spread_main();
 }
 

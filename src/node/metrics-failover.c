@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include "metrics.h"
-#include "ops/status/cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 
 #define CALL_S 10
 

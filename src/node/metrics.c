@@ -19,7 +19,7 @@
 #include <quickmig/error.h>
 #include <quickmig/lifecycle.h>
 #include "base/fail.h"
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "virt/health.h"
 #include "pacemaker/backup-failure.h"
 #include "metrics.h"

@@ -46,6 +46,10 @@ void qm__node_show_moving(const char *resource, const char *target);
 
 /* What `quickmigd --survey` does; see there. */
 int qm__survey_main(void);
+/* The next one must not give way to migrations and failovers. */
+void qm__survey_hurry(void);
+/* When the last one began to read, monotonic µs; 0: never. */
+int64_t qm__survey_began(void);
 /* What `quickmigd --spread` does; see survey-spread.c. */
 int qm__spread_main(void);
 

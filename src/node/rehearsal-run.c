@@ -19,6 +19,7 @@
 #include "node.h"
 #include "rehearsals.h"
 #include "survey.h"
+#include "base/daemon.h"
 
 #define TIMEOUT_MS   120000
 #define KILL_AFTER   (150 * QM_S)
@@ -207,7 +208,7 @@ await_turn(bool first)
     for (int ms = first ? 0 : PAUSE_MS; !qm__passed(until); ms = PAUSE_MS) {
         if (poll(&daemon, 1, ms) > 0)
             return false;
-        if (!is_busy())
+        if (!is_busy() && !qm__rush_lasts())
             return true;
     }
     return false;

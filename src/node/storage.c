@@ -11,7 +11,7 @@
 #include "base/daemon.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "hints/storage-word.h"
 #include "node.h"
 #include "node/reconcile/attributes.h"

@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "node.h"
-#include "ops/move/move-batch.h"
+#include "ops/move/move.h"
 #include "rating/uplinks.h"
 #include "survey-publish.h"
 #include "terminal/terminal.h"
@@ -148,24 +148,23 @@ destinations_now(const char *resource)
                : NULL;
 }
 
-static bool
-migrate(const qm_op_context *ctx, const qm_move_request *request)
+static void
+migrate(const qm_op_context *ctx, const char *vm, const char *node)
 {
-    g_auto(GStrv) nodes = destinations_now(request->vm);
+    const qm_move_request request = {
+        .vm = vm, .node = node, .only_migrate = true};
+    g_auto(GStrv) nodes = destinations_now(vm);
     g_auto(qm_move_result) result = {0};
     g_autoptr(GError) why = NULL;
 
-    if (nodes == NULL ||
-        !g_strv_contains((const char *const *) nodes, request->node))
-        return true;
+    if (nodes == NULL || !g_strv_contains((const char *const *) nodes, node) ||
+        qm__op_cancelled(ctx))
+        return;
     qm__notice("%s: its network has no carrier on this node; migrating it to "
                "%s",
-               request->vm, request->node);
-    if (qm__op_move(ctx, request, &result, &why))
-        return true;
-    qm__warning("%s: not migrated to %s: %s", request->vm, request->node,
-                why->message);
-    return false;
+               vm, node);
+    if (!qm__op_move(ctx, &request, &result, &why))
+        qm__warning("%s: not migrated to %s: %s", vm, node, why->message);
 }
 
 static void
@@ -181,32 +180,24 @@ count_failure(const char *resource)
 int
 qm__evacuate_main(void)
 {
-    static const qm_batch_options options = {
-        .parallel = 1, .only_migrate = true, .move = migrate};
     cli_options o = {
         .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
     g_autofree char *path = survey_file(survey_dir(), "evacuating", "");
     g_autoptr(GKeyFile) file = load();
     g_auto(GStrv) vms = g_key_file_get_keys(file, GROUP, NULL, NULL);
     g_autoptr(qm_lock) lock = NULL;
-    g_auto(qm_batch) batch = {0};
-    g_autoptr(GError) why = NULL;
 
     if (vms == NULL ||
         !qm__lock_take(path, "the evacuation", qm__now(), &lock, NULL))
         return EXIT_SUCCESS;  /* the next survey starts another one */
     cli_connect_terminal(&o); /* so that SIGTERM cancels the migration */
-    if (!qm__batch_init(&batch, &o.op, &options, false, &why)) {
-        qm__warning("%s", why->message);
-        return EXIT_FAILURE;
-    }
     for (char **vm = vms; *vm != NULL; vm++) {
         g_auto(GStrv) nodes = destinations_now(*vm);
 
         for (guint i = 0; nodes != NULL && nodes[i] != NULL; i++)
-            qm__batch_add(&batch, *vm, nodes[i]);
+            migrate(&o.op, *vm, nodes[i]);
     }
-    if (!qm__batch_run(&batch))
+    if (qm__op_cancelled(&o.op))
         return EXIT_FAILURE;
     for (char **vm = vms; *vm != NULL; vm++)
         count_failure(*vm);

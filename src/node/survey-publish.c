@@ -18,7 +18,7 @@ survey_tell(const survey *s, const char *prefix, const char *name,
     qm__attr_batch_add(s->batch, attribute, value, NULL);
 }
 
-void
+bool
 survey_tell_facts(const survey *s)
 {
     g_autofree char *text = qm__facts_to_json(s->view->facts);
@@ -28,10 +28,9 @@ survey_tell_facts(const survey *s)
     if (g_strcmp0(before, text) == 0 ||
         (told != NULL && !qm__facts_worth_telling(told, s->view->facts,
                                                   survey_facts_age(s->dir))))
-        return;
+        return false;
     survey_tell(s, QM_TOLD_FACTS, NULL, text);
-    if (qm__attr_batch_apply(s->batch, s->deadline))
-        survey_facts_told(s->dir);
+    return true;
 }
 
 qm_node_facts *
@@ -89,14 +88,15 @@ examine(const survey *s, guint i, char **ret_why)
     return finding;
 }
 
-static bool
-is_stranded(const survey *s, const char *resource)
+bool
+survey_has_stranded(const survey *s, const char *resource)
 {
     for (guint i = 0; s->plan != NULL && i < s->plan->c->users->len; i++) {
         const qm_capacity_user *user = s->plan->c->users->pdata[i];
 
-        if (g_strcmp0(user->id, resource) == 0)
-            return user->wanted && user->node < 0;
+        if ((resource != NULL ? qm__same(user->id, resource) : user->vm) &&
+            user->wanted && user->node < 0)
+            return true;
     }
     return false;
 }
@@ -104,7 +104,7 @@ is_stranded(const survey *s, const char *resource)
 static const char *
 verdict_of(const survey *s, const char *resource, qm_finding finding)
 {
-    return is_stranded(s, resource)
+    return survey_has_stranded(s, resource)
                ? qm__verdict_stranded(s->told, s->self, resource, finding)
                : qm__verdict(s->told, s->self, resource, finding);
 }
@@ -117,6 +117,8 @@ tell_verdict(const survey *s, const survey_vm *vm, qm_finding finding,
     const char *verdict = verdict_of(s, resource, finding);
     g_autofree char *name = g_strconcat(QM_TOLD_ELIGIBLE, resource, NULL);
 
+    if (qm__same(verdict, "no"))
+        survey_write(s->dir, "bans", "", resource);
     /* A verdict is never there without its reason. */
     if (why != NULL)
         survey_tell(s, QM_TOLD_REASON, resource, why);
@@ -215,6 +217,12 @@ forget_old(const survey *s)
 void
 survey_tell_verdicts(const survey *s)
 {
+    const char *banned = ""; /* any of them */
+
+    QM_EACH_IN (const survey_vm, vm, s->vms)
+        if (is_banned(s, vm->resource))
+            banned = vm->resource;
+    survey_write(s->dir, "bans", "", banned);
     tell_vms(s, true);
     tell_vms(s, false);
     forget_old(s);

@@ -49,7 +49,10 @@ void survey_evacuate(const survey *s);
 /* Adds the attribute @prefix@name to s->batch; @value NULL deletes it. */
 void survey_tell(const survey *s, const char *prefix, const char *name,
                  const char *value);
-void survey_tell_facts(const survey *s);
+/* False: they have not changed enough. */
+bool survey_tell_facts(const survey *s);
+/* Should @resource (NULL: any VM) run, but runs nowhere? */
+bool survey_has_stranded(const survey *s, const char *resource);
 /* As @node has published them; NULL: it has not.  The caller frees. */
 qm_node_facts *survey_facts_of(const survey *s, const char *node);
 

@@ -17,7 +17,7 @@
 #include "domain/needs-copy.h"
 #include "domain/edit/netmap.h"
 #include "definitions.h"
-#include "engine/definition/definition-sync.h"
+#include "engine/state/definition-sync.h"
 #include "survey.h"
 #include "virt/vm.h"
 #include "vault/source-note.h"

@@ -11,6 +11,7 @@
  * Pacemaker think.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -29,10 +30,13 @@
 #include "survey-publish.h"
 #include "pacemaker/model/published.h"
 #include "metrics.h"
+#include "base/daemon.h"
 
 #define AT_MOST  (40 * QM_S)
 #define WAIT     (45 * QM_S) /* for another survey */
 #define KILLED_S 90
+#define GIVE_WAY (60 * QM_S) /* to migrations and failovers */
+#define POLL     (500 * QM_MS)
 #define CALL     (10 * QM_S)
 #define SPREAD   (5 * QM_S) /* VMs may wait for it */
 
@@ -157,13 +161,13 @@ look(survey *s, GError **error)
     /* Vaults and libvirt may take their time, or not answer.  A VM whose other
      * nodes have gone does not wait for that. */
     survey_reconsider(s);
-    tell_initiator(s);
     publish(s);
-    if (!qm__cib_given(s->cib->text, s->self, call_deadline(s), &s->given,
-                       error))
+    tell_initiator(s);
+    if (!qm__given_of(s->cib, s->self, call_deadline(s), &s->given, error))
         return false;
     spread(s);
-    publish(s);
+    if (survey_has_stranded(s, NULL))
+        publish(s);
     expire_changed(s);
     s->vms = survey_vms_read(s->cib, s->given, s->dir,
                              qm__cluster_self(s->cluster), s->deadline);
@@ -240,6 +244,7 @@ static void
 report(survey *s)
 {
     g_autofree char *uplinks = qm__uplinks_format(s->uplinks);
+    bool new_facts;
 
     s->view->facts->quickmig = g_strdup(PACKAGE_VERSION);
     s->view->facts->features = QM_FEATURES;
@@ -248,13 +253,14 @@ report(survey *s)
     survey_network(s->dir, s->view->facts);
     log_uplinks(s);
     survey_tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
-    survey_tell_facts(s);
+    new_facts = survey_tell_facts(s);
     steady(s);
     if (s->view->cpu != NULL)
         survey_tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
     s->rehearsals = survey_rehearsals(s);
     survey_tell_verdicts(s);
-    publish(s);
+    if (qm__attr_batch_apply(s->batch, s->deadline) && new_facts)
+        survey_facts_told(s->dir);
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);
     write_metrics(s);
     survey_evacuate(s);
@@ -267,6 +273,9 @@ qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
     g_autofree char *path = survey_file(survey_dir(), "lock", "");
     g_autoptr(qm_lock) lock = NULL;
     g_auto(survey) s = {.dir = survey_dir()};
+    g_autofree char *began = g_strdup_printf("%" PRIi64, qm__now());
+    int64_t fresh_until;
+    bool ok;
 
     if (!qm__runtime_prepare(NULL, error))
         return false;
@@ -276,11 +285,66 @@ qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
         return false;
     for (guint i = 0; resources != NULL && resources[i] != NULL; i++)
         survey_vm_expire(s.dir, resources[i]);
+    survey_write(s.dir, "began", "", began);
+    fresh_until = qm__deadline_in(CALL);
     s.deadline = MIN(qm__deadline_in(AT_MOST), deadline);
-    if (!look(&s, error))
-        return false;
-    report(&s);
-    return true;
+    ok = look(&s, error);
+    /* The ratings go out with the rest, unless they are stale by now. */
+    if (s.batch != NULL && (!ok || qm__passed(fresh_until))) {
+        qm__attr_batch_drop(s.batch, QM_TOLD_RATING);
+        (void) qm__spread_main(); /* it logs a failure */
+    }
+    if (ok)
+        report(&s);
+    else if (s.batch != NULL)
+        publish(&s);
+    return ok;
+}
+
+/* A ban that leaves a VM no node cannot wait. */
+static void
+lift_bans(void)
+{
+    g_auto(survey) s = {.deadline = qm__deadline_in(CALL)};
+
+    if (!listen(&s, NULL))
+        return;
+    survey_reconsider(&s);
+    publish(&s);
+}
+
+/* The file "bans" names a VM that this node bans, or is empty.  Without it, the
+ * other nodes need this survey now. */
+static void
+give_way(void)
+{
+    int64_t until = qm__deadline_in(GIVE_WAY), lift_at = 0;
+
+    while (qm__rush_lasts() && !qm__passed(until)) {
+        g_autofree char *banned = survey_read(survey_dir(), "bans", "");
+
+        if (banned == NULL)
+            return;
+        if (*banned != '\0' && qm__passed(lift_at)) {
+            lift_bans();
+            lift_at = qm__deadline_in(SPREAD);
+        }
+        g_usleep(POLL);
+    }
+}
+
+void
+qm__survey_hurry(void)
+{
+    survey_write(survey_dir(), "bans", "", NULL);
+}
+
+int64_t
+qm__survey_began(void)
+{
+    g_autofree char *text = survey_read(survey_dir(), "began", "");
+
+    return text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
 }
 
 int
@@ -289,6 +353,8 @@ qm__survey_main(void)
     g_autoptr(GError) error = NULL;
 
     (void) alarm(KILLED_S); /* one that hangs keeps the next from starting */
+    give_way();
+    (void) alarm(KILLED_S);
     if (qm__survey_now(NULL, qm__deadline_in(WAIT + AT_MOST), &error))
         return EXIT_SUCCESS;
     qm__warning("cannot rate this node: %s", error->message);
@@ -303,7 +369,7 @@ qm__spread_main(void)
     g_autoptr(GError) why = NULL;
 
     if (!listen(&s, &why) ||
-        !qm__cib_given(s.cib->text, s.self, s.deadline, &s.given, &why) ||
+        !qm__given_of(s.cib, s.self, s.deadline, &s.given, &why) ||
         !survey_spread(&s, &why)) {
         qm__warning("cannot publish the failover destinations: %s",
                     why->message);

@@ -23,7 +23,7 @@
 #include "pacemaker/cib.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/local.h"
-#include "engine/fencing/iscsi/reserved.h"
+#include "engine/access/iscsi/reserved.h"
 #include "virt/virt-open.h"
 #include "virt/vm-copy.h"
 #include "node.h"

@@ -9,6 +9,7 @@
  * resource's parameters, which are read as Pacemaker gives them to the agent.
  */
 #include "config.h"
+#include <poll.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -22,10 +23,12 @@
 #include "node.h"
 #include "node/reconcile/attributes.h"
 #include "resource-agents/agent.h"
+#include "base/fd.h"
 
 #define TIMEOUT_DEFAULT 300000 /* ms, where the message names none */
 
-#define SHOW_AT_MOST (2 * QM_S)
+#define SHOW_AT_MOST  (2 * QM_S)
+#define SHOW_AFTER_MS 10000 /* showing costs two runs of the scheduler */
 
 typedef struct {
     const char *what;
@@ -71,19 +74,41 @@ qm__node_show_moving(const char *resource, const char *target)
         qm__attribute_publish(name, text, qm__deadline_in(SHOW_AT_MOST));
 }
 
-/* Pacemaker knows nothing of a copy made ahead of its move. */
+typedef struct {
+    const qm_job *job;
+    int ended; /* an eventfd */
+} precopy;
+
+/* Pacemaker knows nothing of a pre-copy. */
+static gpointer
+show_if_long(gpointer data)
+{
+    const precopy *p = data;
+    struct pollfd ended = {.fd = p->ended, .events = POLLIN};
+
+    if (poll(&ended, 1, SHOW_AFTER_MS) != 0)
+        return NULL;
+    qm__node_show_moving(p->job->resource, p->job->target_name);
+    return data;
+}
+
 static bool
 copy_ahead(qm_engine *e, const qm_message *m, GError **error)
 {
+    g_auto(qm_fd) ended = qm__event_new();
+    precopy p = {&m->job, ended};
+    GThread *thread;
     qm_node target;
     bool ok;
 
     if (!qm__engine_node(e, m->job.target_name, &target, error))
         return false;
     qm__engine_set_mode(e, QM_MODE_LIVE); /* nothing else is copied ahead */
-    qm__node_show_moving(m->job.resource, target.name);
+    thread = g_thread_new("show", show_if_long, &p);
     ok = qm__engine_precopy(e, target.name, error);
-    qm__node_show_moving(m->job.resource, NULL);
+    qm__event_set(ended);
+    if (g_thread_join(thread) != NULL)
+        qm__node_show_moving(m->job.resource, NULL);
     return ok;
 }
 

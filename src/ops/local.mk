@@ -30,10 +30,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/check/attached-disks.h \
 	src/ops/check/definition-check.c \
 	src/ops/check/definition-check.h \
-	src/ops/check/discover.c \
-	src/ops/check/discover.h \
-	src/ops/check/lvm.c \
-	src/ops/check/lvm.h \
 	src/ops/check/nfs-failover.c \
 	src/ops/check/nfs-failover.h \
 	src/ops/check/preflight.c \
@@ -42,8 +38,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/check/verify.h \
 	src/ops/check/weak-locks.c \
 	src/ops/check/weak-locks.h \
-	src/ops/cluster/cluster-power.c \
-	src/ops/cluster/cluster-power.h \
 	src/ops/cluster/cluster-retry.c \
 	src/ops/cluster/cluster-retry.h \
 	src/ops/cluster/cluster-state.c \
@@ -52,8 +46,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster/dependencies.h \
 	src/ops/cluster/old-nodes.c \
 	src/ops/cluster/old-nodes.h \
-	src/ops/cluster/planning.c \
-	src/ops/cluster/planning.h \
 	src/ops/cluster/postponed-stop.c \
 	src/ops/cluster/postponed-stop.h \
 	src/ops/cluster/resource-wait.c \
@@ -66,8 +58,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/data/clone.h \
 	src/ops/data/firmware-state.c \
 	src/ops/data/firmware-state.h \
-	src/ops/data/holder.c \
-	src/ops/data/holder.h \
+	src/ops/data/move-disk.c \
+	src/ops/data/move-disk.h \
 	src/ops/data/move-file.c \
 	src/ops/data/move-file.h \
 	src/ops/data/new-vm.c \
@@ -95,8 +87,12 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/diagnose/blocker-resource.c \
 	src/ops/diagnose/blocker.c \
 	src/ops/diagnose/blocker.h \
+	src/ops/diagnose/cluster-status.c \
+	src/ops/diagnose/cluster-status.h \
 	src/ops/diagnose/explain.c \
 	src/ops/diagnose/explain.h \
+	src/ops/diagnose/failover-status.c \
+	src/ops/diagnose/failover-status.h \
 	src/ops/diagnose/outage.c \
 	src/ops/diagnose/outage.h \
 	src/ops/diagnose/share-status.c \
@@ -105,6 +101,35 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/diagnose/stale-owner.h \
 	src/ops/diagnose/vm-problems.c \
 	src/ops/diagnose/vm-problems.h \
+	src/ops/handover/firmware-transfer.c \
+	src/ops/handover/firmware-transfer.h \
+	src/ops/handover/handover-plan.c \
+	src/ops/handover/handover-plan.h \
+	src/ops/handover/handover.c \
+	src/ops/handover/handover.h \
+	src/ops/handover/snapshot-transfer.c \
+	src/ops/handover/snapshot-transfer.h \
+	src/ops/lookup/fencing-report.c \
+	src/ops/lookup/fencing-report.h \
+	src/ops/lookup/lvm.c \
+	src/ops/lookup/lvm.h \
+	src/ops/lookup/migrations.c \
+	src/ops/lookup/migrations.h \
+	src/ops/lookup/node-failures.c \
+	src/ops/lookup/node-failures.h \
+	src/ops/lookup/pool.c \
+	src/ops/lookup/pool.h \
+	src/ops/lookup/remote-vault.c \
+	src/ops/lookup/remote-vault.h \
+	src/ops/lookup/resource-defaults.c \
+	src/ops/lookup/resource-defaults.h \
+	src/ops/lookup/transfer-rate.c \
+	src/ops/lookup/unmounted.c \
+	src/ops/lookup/unmounted.h \
+	src/ops/lookup/vault-access.c \
+	src/ops/lookup/vault-access.h \
+	src/ops/lookup/vm-report.c \
+	src/ops/lookup/vm-report.h \
 	src/ops/move/arrival.c \
 	src/ops/move/arrival.h \
 	src/ops/move/boot-watch.c \
@@ -113,8 +138,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move/cancel.h \
 	src/ops/move/guest-load.c \
 	src/ops/move/guest-load.h \
-	src/ops/move/move-batch.c \
-	src/ops/move/move-batch.h \
 	src/ops/move/move-guard.c \
 	src/ops/move/move-guard.h \
 	src/ops/move/move-plan.c \
@@ -123,25 +146,35 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move/move-with-storage.h \
 	src/ops/move/move.c \
 	src/ops/move/move.h \
+	src/ops/move/mover.c \
+	src/ops/move/mover.h \
 	src/ops/move/stall-watch.c \
 	src/ops/move/stall-watch.h \
+	src/ops/move/wave.c \
+	src/ops/move/wave.h \
+	src/ops/notify/notify.c \
+	src/ops/notify/notify.h \
 	src/ops/op.c \
 	src/ops/op.h \
+	src/ops/overlap.c \
+	src/ops/overlap.h \
+	src/ops/placement/cluster-power.c \
+	src/ops/placement/cluster-power.h \
 	src/ops/placement/drain.c \
 	src/ops/placement/drain.h \
-	src/ops/placement/forecast.c \
-	src/ops/placement/forecast.h \
-	src/ops/placement/hosts.c \
-	src/ops/placement/hosts.h \
 	src/ops/placement/rebalance.c \
 	src/ops/placement/rebalance.h \
 	src/ops/placement/undrain.c \
-	src/ops/protect/firmware-transfer.c \
-	src/ops/protect/firmware-transfer.h \
-	src/ops/protect/handover-plan.c \
-	src/ops/protect/handover-plan.h \
-	src/ops/protect/handover.c \
-	src/ops/protect/handover.h \
+	src/ops/plan/discover.c \
+	src/ops/plan/discover.h \
+	src/ops/plan/forecast.c \
+	src/ops/plan/forecast.h \
+	src/ops/plan/hosts.c \
+	src/ops/plan/hosts.h \
+	src/ops/plan/planning.c \
+	src/ops/plan/planning.h \
+	src/ops/protect/interrupted.c \
+	src/ops/protect/interrupted.h \
 	src/ops/protect/previous-params.c \
 	src/ops/protect/previous-params.h \
 	src/ops/protect/protect-anywhere.c \
@@ -153,67 +186,49 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/protect/protect-pool.c \
 	src/ops/protect/protect-running.c \
 	src/ops/protect/protect-running.h \
-	src/ops/protect/interrupted.c \
-	src/ops/protect/interrupted.h \
+	src/ops/protect/protect-wave.c \
 	src/ops/protect/protect.c \
 	src/ops/protect/protect.h \
 	src/ops/protect/reprotect.c \
 	src/ops/protect/reprotect.h \
-	src/ops/protect/snapshot-transfer.c \
-	src/ops/protect/snapshot-transfer.h \
-	src/ops/notify/notify.c \
-	src/ops/notify/notify.h \
-	src/ops/overlap.c \
-	src/ops/overlap.h \
 	src/ops/registry.c \
 	src/ops/registry.h \
 	src/ops/remote/channel.c \
 	src/ops/remote/channel.h \
 	src/ops/remote/fields.c \
 	src/ops/remote/fields.h \
+	src/ops/remote/holder.c \
+	src/ops/remote/holder.h \
+	src/ops/remote/local-vm.c \
+	src/ops/remote/local-vm.h \
 	src/ops/remote/remote-serve.c \
-	src/ops/remote/remote-vault.c \
-	src/ops/remote/remote-vault.h \
 	src/ops/remote/remote.c \
 	src/ops/remote/remote.h \
+	src/ops/remote/vault-contents.c \
+	src/ops/remote/vault-contents.h \
+	src/ops/resource/constraints.c \
 	src/ops/resource/migration-params.c \
 	src/ops/resource/migration-params.h \
-	src/ops/resource/policy.c \
-	src/ops/resource/policy.h \
-	src/ops/resource/resource-defaults.c \
-	src/ops/resource/resource-defaults.h \
 	src/ops/resource/resource-plan.c \
 	src/ops/resource/resource-plan.h \
-	src/ops/resource/set-params.c \
-	src/ops/resource/set-params.h \
 	src/ops/resource/storage-deps.c \
 	src/ops/resource/storage-deps.h \
-	src/ops/resource/transfer-rate.c \
 	src/ops/resource/virtual-domain.c \
 	src/ops/resource/virtual-domain.h \
-	src/ops/status/cluster-status.c \
-	src/ops/status/cluster-status.h \
-	src/ops/status/failover-status.c \
-	src/ops/status/failover-status.h \
-	src/ops/status/fencing-report.c \
-	src/ops/status/fencing-report.h \
 	src/ops/status/history.c \
 	src/ops/status/history.h \
 	src/ops/status/jobs.c \
 	src/ops/status/jobs.h \
-	src/ops/status/migrations.c \
-	src/ops/status/migrations.h \
 	src/ops/status/status-watch.c \
 	src/ops/status/status-watch.h \
 	src/ops/status/status.c \
 	src/ops/status/status.h \
 	src/ops/status/vm-details.c \
 	src/ops/status/vm-details.h \
-	src/ops/status/vm-report.c \
-	src/ops/status/vm-report.h \
 	src/ops/status/watch.c \
 	src/ops/status/watch.h \
-	src/ops/unprotect/constraints.c \
+	src/ops/tally.c \
+	src/ops/tally.h \
 	src/ops/unprotect/release-disks.c \
 	src/ops/unprotect/release-disks.h \
 	src/ops/unprotect/remove.c \
@@ -228,12 +243,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vault/discard.h \
 	src/ops/vault/pool-add.c \
 	src/ops/vault/pool-add.h \
-	src/ops/vault/pool.c \
-	src/ops/vault/pool.h \
-	src/ops/vault/vault-access.c \
-	src/ops/vault/vault-access.h \
-	src/ops/vault/vault-contents.c \
-	src/ops/vault/vault-contents.h \
 	src/ops/vault/vault-create.c \
 	src/ops/vault/vault-create.h \
 	src/ops/vault/vault-move.c \
@@ -244,10 +253,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vm/console.h \
 	src/ops/vm/disks.c \
 	src/ops/vm/disks.h \
-	src/ops/vm/local-vm.c \
-	src/ops/vm/local-vm.h \
-	src/ops/vm/move-disk.c \
-	src/ops/vm/move-disk.h \
+	src/ops/vm/policy.c \
+	src/ops/vm/policy.h \
 	src/ops/vm/power.c \
 	src/ops/vm/power.h \
+	src/ops/vm/set-params.c \
+	src/ops/vm/set-params.h \
 	$(NULL)

@@ -5,6 +5,8 @@
  * API has no equivalent (doc/internals/decisions/0017-pacemaker-libraries.md).
  */
 #include "config.h"
+#include <string.h>
+#include <inttypes.h>
 #include <errno.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
@@ -15,6 +17,7 @@
 #define CALL      (30 * QM_S)
 #define NODE_CALL (20 * QM_S)
 #define FAIL_CALL (5 * QM_S)
+#define EXIT_OLD  103 /* CRM_EX_OLD */
 
 bool
 qm__cib_apply(const char *xml, GError **error)
@@ -58,23 +61,41 @@ make_patch(const char *before, const char *after, char **ret_patch,
                             error);
 }
 
+/* Pacemaker compares only those parts of the version that a patch names. */
 static bool
-apply_patch(const char *patch, GError **error)
+apply_patch(const char *patch, int64_t epoch, GError **error)
 {
     static const char *const argv[] = {"cibadmin", "--patch", "--xml-pipe",
                                        "--sync-call", NULL};
+    g_autoptr(GString) text = g_string_new(patch);
+    g_autofree char *err = NULL,
+                    *first = g_strdup_printf("<version><source epoch='%" PRIi64
+                                             "'/></version><change ",
+                                             epoch);
+    int code;
 
-    return qm__tool_check(argv, patch, "change the cluster's configuration",
-                          qm__deadline_in(CALL), error);
+    if (epoch != QM_ANY_EPOCH)
+        (void) g_string_replace(text, "<change ", first, 1);
+    if (!qm__tool_run(argv, text->str, qm__deadline_in(CALL), &code, NULL, &err,
+                      error))
+        return false;
+    if (code == EXIT_OLD && epoch != QM_ANY_EPOCH)
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "the cluster's configuration was changed meanwhile");
+    return code == 0 ||
+           qm__spawn_failed(argv[0], "change the cluster's configuration", code,
+                            err, error);
 }
 
 bool
-qm__cib_patch(const char *before, const char *after, GError **error)
+qm__cib_patch(const char *before, const char *after, int64_t epoch,
+              GError **error)
 {
     g_autofree char *old = NULL, *new = NULL, *patch = NULL;
     bool ok = write_temporary(before, &old, error) &&
               write_temporary(after, &new, error) &&
-              make_patch(old, new, &patch, error) && apply_patch(patch, error);
+              make_patch(old, new, &patch, error) &&
+              apply_patch(patch, epoch, error);
 
     if (old != NULL)
         (void) g_unlink(old); /* at worst a private file stays */
@@ -94,6 +115,23 @@ qm__cib_remove(const char *element, const char *id, GError **error)
 
     return qm__library_call(request, NULL, what, qm__deadline_in(CALL), NULL,
                             error);
+}
+
+bool
+qm__cib_remove_all(const char *path, const char *key, const GPtrArray *values,
+                   int64_t deadline, GError **error)
+{
+    g_autoptr(GString) xpath = g_string_new(path);
+    const char *request[] = {"delete-all", NULL, NULL};
+
+    g_string_append(xpath, "[contains(' ");
+    QM_EACH_IN (const char, value, values)
+        g_string_append_printf(xpath, "%s ", value);
+    g_string_append_printf(xpath, "', concat(' ', %s, ' '))]", key);
+    request[1] = xpath->str;
+    return values->len == 0 ||
+           qm__library_call(request, NULL, "change the cluster's configuration",
+                            deadline, NULL, error);
 }
 
 bool

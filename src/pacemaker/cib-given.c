@@ -254,6 +254,73 @@ qm__cib_given(const char *cib, const char *node, int64_t deadline,
            read_graph(graph, ret, error);
 }
 
+/* --- without the scheduler ----------------------------------------------- */
+
+/* NULL: more than its own, unconditional values are involved. */
+static GHashTable *
+literal_pairs(const qm_cib_rsc *r)
+{
+    g_autoptr(GHashTable) pairs =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+
+    if (r->template != NULL)
+        return NULL;
+    for (const qm_cib_rsc *up = r->parent; up != NULL; up = up->parent)
+        if (up->params != NULL || up->kind == QM_RSC_BUNDLE)
+            return NULL;
+    QM_EACH (op, r->ops)
+        if (op->params != NULL)
+            return NULL;
+    QM_EACH (a, r->params)
+        if (a->priority == QM_CONDITIONAL || a->value[0] == '#' ||
+            !g_ascii_islower(a->name[0]) ||
+            !g_hash_table_insert(pairs, g_strdup(a->name), g_strdup(a->value)))
+            return NULL;
+    return g_steal_pointer(&pairs);
+}
+
+qm_given *
+qm__given_literal(const qm_cib *cib)
+{
+    g_autoptr(qm_given) given = given_new();
+
+    if (strstr(cib->text, " id-ref=") != NULL)
+        return NULL;
+    QM_EACH (r, cib->primitives) {
+        GHashTable *pairs;
+
+        if (!r->vm && !r->daemon)
+            continue;
+        pairs = literal_pairs(r);
+        if (pairs == NULL)
+            return NULL;
+        g_hash_table_insert(given, g_strdup(r->vm ? r->id : DAEMON), pairs);
+    }
+    return g_steal_pointer(&given);
+}
+
+bool
+qm__given_of(const qm_cib *cib, const char *node, int64_t deadline,
+             qm_given **ret, GError **error)
+{
+    g_autofree char *key =
+        g_strdup_printf("given %s %u", node, g_str_hash(cib->text));
+    qm_given *given = qm__read_cache_get(key);
+
+    if (given == NULL && qm__cib_node(cib, node) != NULL)
+        given = qm__given_literal(cib);
+    if (given == NULL) {
+        if (!qm__cib_given(cib->text, node, deadline, &given, error))
+            return false;
+        qm__read_cache_put(key, given, (GBoxedCopyFunc) g_hash_table_ref,
+                           (GDestroyNotify) g_hash_table_unref);
+    }
+    *ret = given;
+    return true;
+}
+
+/* --- lookups ------------------------------------------------------------- */
+
 void
 qm__given_free(qm_given *given)
 {

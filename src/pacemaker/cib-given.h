@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "config/params.h"
+#include "pacemaker/model/cib-model.h"
 
 /* Names and values of parameters, by resource; of quickmig's agents only. */
 typedef GHashTable qm_given;
@@ -20,6 +21,12 @@ typedef GHashTable qm_given;
  * has no such node. */
 bool qm__cib_given(const char *cib, const char *node, int64_t deadline,
                    qm_given **ret, GError **error);
+/* The same without the scheduler, if all parameters are as protect writes them;
+ * else NULL.  Pure. */
+qm_given *qm__given_literal(const qm_cib *cib);
+/* Whichever of the two applies. */
+bool qm__given_of(const qm_cib *cib, const char *node, int64_t deadline,
+                  qm_given **ret, GError **error);
 void qm__given_free(qm_given *given);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_given, qm__given_free)
 

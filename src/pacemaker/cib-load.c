@@ -12,10 +12,69 @@
 bool
 qm__cib_load(int64_t deadline, qm_cib **ret, GError **error)
 {
+    qm_cib *cib = qm__read_cache_get("cib");
     g_autofree char *text = NULL;
 
-    return qm__cib_query(deadline, &text, error) &&
+    if (cib == NULL) {
+        if (!qm__cib_query(deadline, &text, error) ||
+            !qm__cib_parse(text, &cib, error))
+            return false;
+        qm__read_cache_put("cib", cib, (GBoxedCopyFunc) qm__cib_ref,
+                           (GDestroyNotify) qm__cib_unref);
+    }
+    *ret = cib;
+    return true;
+}
+
+/* @condition: an XPath predicate for primitives and templates. */
+static bool
+load_part(const char *condition, int64_t deadline, qm_cib **ret, GError **error)
+{
+    g_autofree char *xpath = g_strdup_printf(
+        "/cib/configuration/crm_config | /cib/configuration/nodes | "
+        "/cib/configuration/resources/*[(. | .//primitive)[%s]]",
+        condition);
+    const char *request[] = {"select", xpath, "/cib/status/node_state", NULL};
+    g_autofree char *text = NULL;
+
+    return qm__library_call(request, NULL, "read the cluster's configuration",
+                            deadline, &text, error) &&
            qm__cib_parse(text, ret, error);
+}
+
+bool
+qm__cib_load_resource(const char *id, int64_t deadline, qm_cib **ret,
+                      GError **error)
+{
+    g_autofree char *condition =
+        g_strdup_printf("@id='%s'", strchr(id, '\'') == NULL ? id : "");
+
+    return load_part(condition, deadline, ret, error);
+}
+
+bool
+qm__cib_load_without_vms(int64_t deadline, qm_cib **ret, GError **error)
+{
+    g_autoptr(qm_cib) part = NULL;
+
+    if (!load_part("not(@type='VirtualMachine')", deadline, &part, error))
+        return false;
+    if (strstr(part->text, " id-ref=") != NULL)
+        return qm__cib_load(deadline, ret, error);
+    *ret = g_steal_pointer(&part);
+    return true;
+}
+
+bool
+qm__cib_may_match(const char *condition, int64_t deadline)
+{
+    g_autofree char *xpath = g_strdup_printf("/cib[%s]/status", condition);
+    const char *request[] = {"select", "/none", xpath, NULL};
+    g_autofree char *text = NULL;
+
+    return !qm__library_call(request, NULL, "query the CIB", deadline, &text,
+                             NULL) ||
+           strstr(text, "<status") != NULL;
 }
 
 bool
@@ -55,9 +114,14 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
                                 "--inactive",
                                 brief ? "--include=none,nodes,resources" : NULL,
                                 NULL};
-    g_autofree char *out = NULL, *err = NULL;
+    const char *key = brief ? "brief status" : "status";
+    g_autofree char *out = qm__read_cache_get(key), *err = NULL;
     int code;
 
+    if (out != NULL) {
+        *ret_xml = g_steal_pointer(&out);
+        return true;
+    }
     if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     if (code != 0 || strstr(out, "<nodes") == NULL) {
@@ -69,6 +133,7 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
             "is Pacemaker running on this node?",
             cause, code);
     }
+    qm__read_cache_put(key, out, (GBoxedCopyFunc) g_strdup, g_free);
     *ret_xml = g_steal_pointer(&out);
     return true;
 }

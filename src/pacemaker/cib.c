@@ -67,7 +67,7 @@ qm__cluster_given(const char *node, int64_t deadline, qm_cib **ret_cib,
         node = qm__cluster_self(cluster)->name;
     }
     if (!qm__cib_load(deadline, &cib, error) ||
-        !qm__cib_given(cib->text, node, deadline, ret, error))
+        !qm__given_of(cib, node, deadline, ret, error))
         return false;
     if (ret_cib != NULL)
         *ret_cib = g_steal_pointer(&cib);
@@ -93,10 +93,18 @@ qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
 {
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_config) config = NULL;
+    g_autoptr(qm_given) literal = NULL;
+    g_autoptr(qm_cib) part = NULL;
 
-    if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
+    if (!qm__cib_load_resource(resource, deadline, &part, error))
         return false;
-    config = qm__given_config(given, resource);
+    literal = qm__given_literal(part);
+    config = qm__given_config(literal, resource);
+    if (config == NULL) {
+        if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
+            return false;
+        config = qm__given_config(given, resource);
+    }
     if (config == NULL)
         return qm__fail(error, QM_ERROR_NOT_FOUND,
                         "the cluster has no resource \"%s\"", resource);

@@ -11,11 +11,21 @@
 #include "cluster.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
+#include "read-cache.h"
 
 /* The whole CIB, as this node has it. */
 bool qm__cib_query(int64_t deadline, char **ret_xml, GError **error);
 /* The same, parsed. */
 bool qm__cib_load(int64_t deadline, qm_cib **ret, GError **error);
+/* Parts of it, whose cost does not depend on the number of VMs: the properties,
+ * the nodes and their membership, and one resource with its group or clone, or
+ * all resources that are not VMs. */
+bool qm__cib_load_resource(const char *id, int64_t deadline, qm_cib **ret,
+                           GError **error);
+bool qm__cib_load_without_vms(int64_t deadline, qm_cib **ret, GError **error);
+/* Is this XPath predicate true for its root, or is that unknown?  Much cheaper
+ * than reading it. */
+bool qm__cib_may_match(const char *condition, int64_t deadline);
 /* The status as crm_mon reports it, including inactive resources. */
 bool qm__status_load(int64_t deadline, qm_status **ret, GError **error);
 /* The CIB, and the parameters that agents get on @node (NULL: this one).

@@ -158,11 +158,17 @@ qm__cluster_get_told(const char *name, int64_t deadline, GHashTable **ret_hosts,
                           "--name",
                           name,
                           NULL};
-    g_autofree char *out = NULL;
+    g_autofree char *out = qm__read_cache_get(name);
 
-    if (!run_tool(argv, "query the nodes' attributes", deadline, &out, error))
-        return false;
-    return qm__attribute_hosts(out != NULL ? out : "<none/>", ret_hosts, error);
+    if (out == NULL) {
+        if (!run_tool(argv, "query the nodes' attributes", deadline, &out,
+                      error))
+            return false;
+        if (out == NULL)
+            out = g_strdup("<none/>");
+        qm__read_cache_put(name, out, (GBoxedCopyFunc) g_strdup, g_free);
+    }
+    return qm__attribute_hosts(out, ret_hosts, error);
 }
 
 /* --- boot --- */

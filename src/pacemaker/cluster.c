@@ -8,6 +8,7 @@
  * answers TIMEOUT at once.
  */
 #include "config.h"
+#include <unistd.h>
 #include <string.h>
 #include <arpa/inet.h>
 #include <sys/utsname.h>
@@ -18,6 +19,7 @@
 #include "base/fail.h"
 #include "internal.h"
 #include "base/timeouts.h"
+#include "base/runtime.h"
 
 #define NODE_ID_MAX      65535u     /* what fits into a reservation key */
 #define CALL_LIMIT       (3 * QM_S) /* calls that are given no deadline */
@@ -25,7 +27,9 @@
 #define RETRIES          20    /* corosync says "try again": 1 s */
 #define LAG_MARGIN_MS    500   /* agreeing on the new membership */
 #define TOKEN_DEFAULT_MS 3000u /* corosync.conf(5) */
-#define NODES_MAX        4096  /* entries of the node list looked at */
+#define LIST_FILE        "nodes"
+#define LIST_VALID       (10 * QM_S)
+#define NODES_MAX        4096 /* entries of the node list looked at */
 
 /* Who is there: read from cmap in one go. */
 typedef struct {
@@ -223,6 +227,60 @@ refresh_nodes(qm_cluster *c, int64_t deadline, GError **error)
     return true;
 }
 
+/* A connection costs corosync more than the rest of a monitor.  So the list is
+ * shared while quickmigd runs, which notices corosync's end. */
+typedef struct {
+    int64_t until;
+    uint32_t self, token_ms, consensus_ms, count;
+    qm_node nodes[];
+} shared_list;
+
+static char *
+list_path(void)
+{
+    return g_build_filename(qm__run_dir(), LIST_FILE, NULL);
+}
+
+static bool
+recall_nodes(qm_cluster *c)
+{
+    g_autofree char *path = list_path();
+    g_autofree shared_list *s = NULL;
+    gsize size;
+
+    if (!g_file_get_contents(path, (char **) &s, &size, NULL) ||
+        size < sizeof *s || size != sizeof *s + s->count * sizeof(qm_node) ||
+        qm__passed(s->until))
+        return false;
+    c->list = node_list_new();
+    *c->list =
+        (node_list){g_array_append_vals(c->list->nodes, s->nodes, s->count),
+                    s->self, s->token_ms, s->consensus_ms};
+    return true;
+}
+
+void
+qm__cluster_share_nodes(bool connected)
+{
+    g_autoptr(GByteArray) bytes = g_byte_array_new();
+    g_autofree char *path = list_path();
+    g_autoptr(qm_cluster) c = NULL;
+
+    (void) unlink(path); /* there may be none */
+    if (!connected || !qm__cluster_open(qm__deadline_in(CALL_LIMIT), &c, NULL))
+        return;
+    g_byte_array_append(bytes,
+                        (const guint8 *) &(shared_list){
+                            qm__deadline_in(LIST_VALID), c->list->self,
+                            c->list->token_ms, c->list->consensus_ms,
+                            c->list->nodes->len},
+                        sizeof(shared_list));
+    g_byte_array_append(bytes, (const guint8 *) c->list->nodes->data,
+                        c->list->nodes->len * (guint) sizeof(qm_node));
+    (void) g_file_set_contents(path, (const char *) bytes->data, bytes->len,
+                               NULL); /* else each asks corosync */
+}
+
 static const qm_node *
 find_node(const qm_cluster *c, uint32_t id, const char *name)
 {
@@ -240,7 +298,8 @@ ask_pacemaker(qm_cluster *c, int64_t deadline)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (find_node(c, 0, "") == NULL || !qm__cib_load(deadline, &cib, NULL))
+    if (find_node(c, 0, "") == NULL ||
+        !qm__cib_load_nodes(deadline, &cib, NULL))
         return;
     QM_EACH (n, cib->nodes)
         QM_EACH_ITEM (qm_node, node, c->list->nodes)
@@ -350,7 +409,8 @@ qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error)
 
     c->membership = g_atomic_rc_box_new0(membership);
     c->membership->members = g_array_new(FALSE, FALSE, sizeof(uint32_t));
-    if (!refresh_nodes(c, deadline, error) || !look_up_self(c, error))
+    if ((!recall_nodes(c) && !refresh_nodes(c, deadline, error)) ||
+        !look_up_self(c, error))
         return false;
     *ret = g_steal_pointer(&c);
     return true;

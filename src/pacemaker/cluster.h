@@ -130,6 +130,10 @@ bool qm__cluster_shutting_down(qm_cluster *c, int64_t deadline,
 /* The same without a connection; true if that is unknown. */
 bool qm__node_may_be_leaving(int64_t deadline);
 
+/* For quickmigd: saves this node's other processes the query of corosync's node
+ * list for ten seconds, or ends that. */
+void qm__cluster_share_nodes(bool connected);
+
 /* --- the CIB --- */
 
 typedef struct {

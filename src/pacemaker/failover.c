@@ -9,6 +9,15 @@
 
 /* Pacemaker fences a node that has this attribute.  Any positive number means
  * true, so an administrator's request is told apart and never withdrawn. */
+/* A node that should be there and is not, a request to fence one, or a failure.
+ */
+#define TROUBLE                                                                \
+    "status/node_state[((lrm/*/* or not(@expected='down')) and "               \
+    "(not(@join='member') or @in_ccm='false' or @in_ccm='0' or "               \
+    "@crmd='offline' or @crmd='0')) or "                                       \
+    "*/*/nvpair[@name='terminate'] or "                                        \
+    "lrm/*/*/*[contains(@id, '_last_failure_')]]"
+
 #define TERMINATE "terminate"
 #define OURS      "2"
 
@@ -45,6 +54,8 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
     g_autoptr(qm_status) status = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
+    if (!qm__cib_may_match(TROUBLE, deadline))
+        return true;
     /* A partition without quorum recovers nothing. */
     if (!qm__status_load(deadline, &status, NULL) || status->no_quorum ||
         status->stop_all)

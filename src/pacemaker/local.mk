@@ -3,6 +3,8 @@
 # Pacemaker and corosync.
 
 src_libqmcore_la_SOURCES += \
+	src/pacemaker/attribute-batch.c \
+	src/pacemaker/attribute-batch.h \
 	src/pacemaker/backup-failure.c \
 	src/pacemaker/backup-failure.h \
 	src/pacemaker/carrier-ties.c \
@@ -71,6 +73,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/probe-history.h \
 	src/pacemaker/quorum.c \
 	src/pacemaker/quorum.h \
+	src/pacemaker/read-cache.c \
+	src/pacemaker/read-cache.h \
 	src/pacemaker/rest.c \
 	src/pacemaker/rest.h \
 	src/pacemaker/settle.c \

@@ -107,16 +107,6 @@ qm__placement_clear(const qm_constraint *constraint, int64_t deadline,
 }
 
 bool
-qm__placement_move(const char *resource, const char *node, int64_t deadline,
-                   GError **error)
-{
-    const char *argv[] = {"crm_resource", "--move", "--resource", resource,
-                          "--node",       node,     "--quiet",    NULL};
-
-    return crm_resource(argv, "ask for the move", deadline, error);
-}
-
-bool
 qm__placement_stop(const char *resource, int64_t deadline, GError **error)
 {
     const char *argv[] = {"crm_resource",

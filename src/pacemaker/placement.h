@@ -31,9 +31,6 @@ bool qm__placement_stop(const char *resource, int64_t deadline, GError **error);
 /* Removes it.  It is gone already: success. */
 bool qm__placement_clear(const qm_constraint *constraint, int64_t deadline,
                          GError **error);
-/* Asks for @resource to be moved to @node: like crm_resource --move. */
-bool qm__placement_move(const char *resource, const char *node,
-                        int64_t deadline, GError **error);
 
 /* --- history --- */
 

@@ -6,6 +6,7 @@
 #include "pacemaker/edit/elements.h"
 #include "probe-history.h"
 #include "rest.h"
+#include "change.h"
 
 static bool
 found_running(const qm_cib_action *a)
@@ -14,35 +15,15 @@ found_running(const qm_cib_action *a)
            a->interval_ms == 0 && a->status == QM_EXEC_DONE && a->rc == 0;
 }
 
-static char *
-path_of(const qm_cib_action *duplicate)
+bool
+qm__probe_has_duplicate(const qm_cib *cib, const char *resource,
+                        const char *node)
 {
-    if (duplicate->magic == NULL)
-        return NULL;
-    return g_strdup_printf(
-        "/cib/status//lrm_rsc_op[@id='%s' and @transition-magic='%s']",
-        duplicate->id, duplicate->magic);
-}
-
-char *
-qm__probe_duplicate_find(const qm_cib *cib, const char *resource,
-                         const char *node)
-{
-    const qm_cib_action *last = qm__cib_action(cib, resource, node, "last");
     const qm_cib_action *failure =
         qm__cib_action(cib, resource, node, "last_failure");
 
-    return found_running(last) && found_running(failure) ? path_of(failure)
-                                                         : NULL;
-}
-
-bool
-qm__probe_duplicate_remove(const char *xpath, int64_t deadline, GError **error)
-{
-    const char *request[] = {"delete", xpath, NULL};
-
-    return qm__library_call(request, NULL, "remove a duplicate probe result",
-                            deadline, NULL, error);
+    return found_running(failure) && failure->magic != NULL &&
+           found_running(qm__cib_action(cib, resource, node, "last"));
 }
 
 /* Of a VM. */
@@ -52,7 +33,7 @@ is_duplicate(const qm_cib *cib, const char *node, const qm_cib_action *a)
     return qm__same(a->provider, "quickmig") &&
            qm__same(a->type, "VirtualMachine") && found_running(a) &&
            a == qm__cib_action(cib, a->resource, node, "last_failure") &&
-           found_running(qm__cib_action(cib, a->resource, node, "last"));
+           qm__probe_has_duplicate(cib, a->resource, node);
 }
 
 void
@@ -74,20 +55,18 @@ qm__probe_duplicates_drop(qm_draft *d)
 bool
 qm__probe_duplicates_remove(int64_t deadline, GError **error)
 {
+    g_autoptr(GPtrArray) keys = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__cib_load(deadline, &cib, error))
         return false;
     QM_EACH (s, cib->states)
-        QM_EACH (a, s->history) {
-            g_autofree char *path =
-                is_duplicate(cib, s->name, a) ? path_of(a) : NULL;
-
-            if (path != NULL &&
-                !qm__probe_duplicate_remove(path, deadline, error))
-                return false;
-        }
-    return true;
+        QM_EACH (a, s->history)
+            if (is_duplicate(cib, s->name, a))
+                g_ptr_array_add(keys, g_strconcat(a->id, a->magic, NULL));
+    /* The magic differs for each result. */
+    return qm__cib_remove_all("/cib/status//lrm_rsc_op",
+                              "@id, @transition-magic", keys, deadline, error);
 }
 
 bool

@@ -14,18 +14,14 @@
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/edit/draft.h"
 
-/* An XPath for that entry of @resource on @node, which no later result matches.
- * NULL: there is none, or it has no effect any more.  Pure; the caller frees.
- */
-char *qm__probe_duplicate_find(const qm_cib *cib, const char *resource,
-                               const char *node);
-/* Removes it.  That aborts the transition in progress. */
-bool
-qm__probe_duplicate_remove(const char *xpath, int64_t deadline, GError **error);
+/* Has @resource such an entry on @node that still has an effect?  Pure. */
+bool qm__probe_has_duplicate(const qm_cib *cib, const char *resource,
+                             const char *node);
 
 /* Removes those of all VMs from a copy of the CIB.  Pure. */
 void qm__probe_duplicates_drop(qm_draft *d);
-/* Removes those of all VMs from the cluster's CIB. */
+/* Removes those of all VMs from the cluster's CIB, but no later result.  That
+ * aborts the transition in progress. */
 bool qm__probe_duplicates_remove(int64_t deadline, GError **error);
 /* The same once the cluster is idle, so that no migration is disturbed. */
 bool qm__probe_duplicates_settle(int64_t deadline, GError **error);

@@ -9,7 +9,7 @@
  * another one?
  */
 #include "config.h"
-#include <poll.h>
+#include <inttypes.h>
 #include <string.h>
 #include "base/fail.h"
 #include "base/spawn.h"
@@ -19,7 +19,8 @@
 #include "internal.h"
 #include "rest.h"
 
-#define LOOK_MS 700 /* a look costs some 50 ms of CPU */
+#define LOOK_MS   700
+#define NEWS_TIME (2 * QM_S)
 
 /* Under way, and not over and over again. */
 static bool
@@ -61,6 +62,18 @@ qm__rest_judge(const char *cib, const char *graph, const char *resource,
     return true;
 }
 
+void
+qm__cluster_await_news(int64_t deadline)
+{
+    int64_t time = CLAMP(qm__remaining(deadline), 0, NEWS_TIME);
+    g_autofree char *ms = g_strdup_printf("%" PRIi64, time / QM_MS);
+    const char *request[] = {"await-quiet", ms, NULL};
+
+    if (!qm__library_call(request, NULL, "watch the CIB",
+                          qm__deadline_in(time + QM_S), NULL, NULL))
+        g_usleep((gulong) CLAMP(qm__remaining(deadline), 0, LOOK_MS * QM_MS));
+}
+
 bool
 qm__cluster_await_rest(int64_t deadline, GError **error)
 {
@@ -73,9 +86,12 @@ qm__cluster_rests(const char *resource, int64_t deadline, bool *ret_rest,
 {
     g_autofree char *cib = NULL, *graph = NULL;
 
+    /* A pending action makes the simulation unnecessary. */
     return qm__cib_query(deadline, &cib, error) &&
-           qm__cib_graph(cib, deadline, &graph, error) &&
-           qm__rest_judge(cib, graph, resource, ret_rest, error);
+           qm__rest_judge(cib, "<graph/>", resource, ret_rest, error) &&
+           (!*ret_rest ||
+            (qm__cib_graph(cib, deadline, &graph, error) &&
+             qm__rest_judge(cib, graph, resource, ret_rest, error)));
 }
 
 /* Who has answered before, and is cut off by the deadline, does not hang. */
@@ -99,7 +115,7 @@ qm__cluster_await_rest_of(const char *resource, int64_t deadline,
                 error, QM_ERROR_TIMEOUT,
                 "timed out waiting for the cluster to become idle; see "
                 "crm_mon -1rf");
-        (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
+        qm__cluster_await_news(deadline - LOOK_MS * QM_MS);
     }
 }
 

@@ -10,6 +10,10 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 
+/* Between two checks of a result: sleeps until the CIB's notifications show
+ * that the running actions have ended, for 2 s at most. */
+void qm__cluster_await_news(int64_t deadline);
+
 /* One look: is nothing left to do, and nothing under way?  @resource: of it
  * alone; NULL: of all. */
 bool qm__cluster_rests(const char *resource, int64_t deadline, bool *ret_rest,

@@ -16,6 +16,22 @@
 #define CLIENT QM_LIBEXECDIR "/quickmig/quickmig-pcmk"
 
 static bool
+only_reads(const char *const *argv)
+{
+    static const char *const words[] = {"query",         "select",
+                                        "--query",       "crm_mon",
+                                        "crm_simulate",  "corosync-quorumtool",
+                                        "fence-history", "fence-devices"};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
+        if (words[i][0] == '-'
+                ? g_strv_contains(argv, words[i])
+                : qm__same(argv[0], words[i]) || qm__same(argv[1], words[i]))
+            return true;
+    return false;
+}
+
+static bool
 client_failed(int code, char *reason, GError **error)
 {
     if (code == CRM_EX_DISCONNECT)
@@ -45,8 +61,8 @@ qm__library_call(const char *const *request, const char *input,
     while (*request != NULL)
         g_ptr_array_add(argv, (char *) *request++);
     g_ptr_array_add(argv, NULL);
-    if (qm__spawn_fed((const char *const *) argv->pdata, input, deadline, &code,
-                      &out, &err, &why) &&
+    if (qm__tool_run((const char *const *) argv->pdata, input, deadline, &code,
+                     &out, &err, &why) &&
         (code == CRM_EX_OK || client_failed(code, err, &why))) {
         if (ret_out != NULL)
             *ret_out = g_steal_pointer(&out);
@@ -65,6 +81,8 @@ bool
 qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
              int *ret_exit, char **ret_out, char **ret_err, GError **error)
 {
+    if (!only_reads(argv))
+        qm__read_cache_flush();
     return qm__spawn_fed(argv, input, deadline, ret_exit, ret_out, ret_err,
                          error);
 }

@@ -157,18 +157,37 @@ qm__planner_release(qm_simulation **s, const GPtrArray *vms, GPtrArray *kept,
 }
 
 bool
-qm__plan_needs_constraint(const qm_planner *p, const char *vm, bool *ret_needed,
-                          GError **error)
+qm__plan_release(const qm_planner *p, const GPtrArray *vms, GPtrArray *kept,
+                 GError **error)
 {
     g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
-    g_autoptr(GPtrArray) vms = g_ptr_array_new();
-    g_autoptr(GPtrArray) kept = g_ptr_array_new();
 
-    g_ptr_array_add(vms, (gpointer) vm);
-    if (!qm__planner_release(&s, vms, kept, error))
+    return qm__planner_release(&s, vms, kept, error);
+}
+
+bool
+qm__plan_is_plain(const qm_planner *p, const GArray *moves,
+                  const GPtrArray *released)
+{
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+    guint effects = 0;
+
+    qm__simulation_release(s, released);
+    QM_EACH_ITEM (const qm_move_query, q, moves)
+        qm__simulation_move(s, q->vm, q->node);
+    if (!qm__simulation_run(s, NULL))
         return false;
-    *ret_needed = kept->len > 0;
-    return true;
+    QM_EACH_ITEM (const qm_move_query, q, moves) {
+        const qm_effect *e = qm__effects_last(qm__simulation_effects(s), q->vm);
+
+        if (e == NULL || e->kind != QM_EFFECT_MIGRATE ||
+            !qm__same(e->to, q->node) ||
+            qm__planner_unfit(p, q->vm, q->node) != NULL)
+            return false;
+    }
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s))
+        effects += !e->fence || e->kind != QM_EFFECT_MOVE;
+    return effects == moves->len;
 }
 
 static bool

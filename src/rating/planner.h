@@ -57,10 +57,15 @@ qm__plan_best_move(const qm_planner *p, const qm_move_query *query,
                    char **ret_node, GPtrArray **ret_effects, GError **error);
 /* Would Pacemaker act on a move of @vm with these @effects at all? */
 bool qm__effects_can_force(const GPtrArray *effects, const char *vm);
-/* Must the constraint of @vm's move stay?  Without it, @vm would leave its node
- * or another resource would be interrupted. */
-bool qm__plan_needs_constraint(const qm_planner *p, const char *vm,
-                               bool *ret_needed, GError **error);
+/* Adds to @kept those of @vms whose move's constraint must stay.  Without it,
+ * the VM would leave its node or another resource would be interrupted. */
+bool qm__plan_release(const qm_planner *p, const GPtrArray *vms,
+                      GPtrArray *kept, GError **error);
+/* Would all @moves (qm_move_query) be live migrations that affect nothing else,
+ * if the constraints of the @released VMs (may be NULL) were removed at the
+ * same time?  False if unknown. */
+bool qm__plan_is_plain(const qm_planner *p, const GArray *moves,
+                       const GPtrArray *released);
 
 /* The effects on other VMs if @vm is started, stopped, or both: in the order
  * that leaves it as it is. */

@@ -299,6 +299,44 @@ follow(const round *r, const GArray *gone, guint user)
     return -1;
 }
 
+static bool
+are_alike(const round *r, guint a, guint b)
+{
+    const qm_capacity_user *x = user_at(r->s, a), *y = user_at(r->s, b);
+    gsize nodes = r->s->c->nodes->len;
+
+    return x->vm && y->vm && x->cpu == y->cpu && x->memory == y->memory &&
+           x->wanted == y->wanted && x->priority == y->priority &&
+           x->group == NULL && y->group == NULL &&
+           memcmp(&r->s->scores[a * nodes], &r->s->scores[b * nodes],
+                  nodes * sizeof *r->s->scores) == 0;
+}
+
+static bool
+is_published(const qm_spread *s, guint user, int node)
+{
+    return node >= 0 && told_by(s, user, (guint) node) > 0;
+}
+
+/* One VM more or less would shift all that follow it.  Equal VMs swap their
+ * destinations back, which leaves each node's load as planned. */
+static void
+keep_published(qm_spread *s, const round *r, const GArray *leaving)
+{
+    QM_EACH_ITEM (const guint, a, leaving)
+        QM_EACH_ITEM (const guint, b, leaving) {
+            int own = s->next[*a], other = s->next[*b];
+
+            if (is_published(s, *a, own))
+                break;
+            if (is_published(s, *a, other) && !is_published(s, *b, other) &&
+                are_alike(r, *a, *b)) {
+                s->next[*a] = other;
+                s->next[*b] = own;
+            }
+        }
+}
+
 static void
 leave(qm_spread *s, int from)
 {
@@ -323,6 +361,7 @@ leave(qm_spread *s, int from)
             r.used[node] =
                 with(&r, (guint) node, size_of(&r, user_at(s, user)));
     }
+    keep_published(s, &r, leaving);
     end(&r);
 }
 

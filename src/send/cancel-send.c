@@ -12,7 +12,7 @@
 #include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "send.h"
 
 #define LOOK  (100 * 1000) /* µs */

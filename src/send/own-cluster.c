@@ -7,7 +7,7 @@
  */
 #include "config.h"
 #include "base/fail.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/resource/virtual-domain.h"
 #include "pacemaker/cluster.h"

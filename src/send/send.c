@@ -12,7 +12,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "ops/registry.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "send.h"
 
 static bool

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <quickmig/error.h>
 #include "base/uuid-text.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "output.h"
 
 #define GAP 2 /* spaces between columns */

@@ -117,7 +117,7 @@ cancel_copying() {
     on n3 quickmig jobs --watch --until-done vm1 >"$QM_LAB_DIR/watch.out" &
     watching=$!
     lab_wait_until 10 _watched copy || die "jobs --watch does not show it"
-    lab_wait_until 5 _shown || die "crm_mon does not show it"
+    lab_wait_until 15 _shown || die "crm_mon does not show it"
     on n3 quickmig cancel vm1 || die "quickmig cancel"
     ! wait $moving || die "the move went well"
     cat "$QM_LAB_DIR/move.out"

@@ -24,7 +24,7 @@
 #include <uuid/uuid.h>
 #include "base/boot.h"
 #include "engine/fencing/fencing.h"
-#include "engine/fencing/iscsi/reserved.h"
+#include "engine/access/iscsi/reserved.h"
 
 #define LIMIT  (60 * QM_S)
 #define DOMAIN "6695eb01-f6a4-8304-79aa-97f2502e193f"

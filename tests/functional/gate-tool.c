@@ -25,7 +25,7 @@
 #include <glib/gstdio.h>
 #include <quickmig/vault.h>
 #include "base/boot.h"
-#include "engine/fencing/iscsi/gate-client-internal.h"
+#include "engine/access/iscsi/gate-client-internal.h"
 #include "base/timeouts.h"
 
 static const uint8_t uuid[QM_UUID_LEN] = {[15] = 1};

@@ -28,6 +28,7 @@
 #include <unistd.h>
 #include "storage/scsi/lun-internal.h"
 #include "storage/scsi/reservation.h"
+#include "deadline.h"
 
 #define REGISTER 6 /* and ignore existing key */
 
@@ -244,7 +245,7 @@ static bool
 step_wait(tool *t, GError **error)
 {
     const char *file = next(t);
-    int64_t deadline = limit(t);
+    int64_t deadline = within(120); /* a target may restart meanwhile */
 
     while (access(file, F_OK) != 0) {
         if (qm__passed(deadline)) {

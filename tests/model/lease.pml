@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Ending a fenced node's NFS lease (src/engine/fencing/file/nfs-takeover.c), against that
+ * Ending a fenced node's NFS lease (src/engine/access/file/nfs-takeover.c), against that
  * node's return.  The fencing may be false: then its guest keeps writing, and
  * the node tries to reopen the disk when it loses its locks.
  *

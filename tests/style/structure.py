@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-"""Checks three rules of architecture.md: XML, parameters and link cycles.
+"""Checks rules of architecture.md: XML, parameters, link cycles and folders.
 
 structure.py BUILD FILE... prints the violations.
 """
@@ -71,9 +71,37 @@ def check_cycles(graph):
             yield f"{min(cycle)}: link cycle of {' '.join(sorted(cycle))}"
 
 
+def folder_ranks():
+    """By the rows "| ops | ... | `folder` ..." of architecture.md."""
+    page = Path(__file__).parents[2] / "doc/internals/architecture.md"
+    rows = re.findall(r"(?m)^\| `(ops|engine)` \|.*\|(.*)\|$",
+                      page.read_text())
+    folders = [(layer, folder) for layer, cell in rows
+               for folder in re.findall(r"`(\w+)`", cell)]
+    return {folder: rank for rank, folder in enumerate(folders, 1)}
+
+
+def check_order(graph):
+    ranks = folder_ranks()
+
+    def rank(file):
+        _, layer, folder, *rest = file.split("/")
+        return ranks.get((layer, folder)) if rest else 0
+
+    for layer in "src/ops/", "src/engine/":
+        own = {file for file in graph if file.startswith(layer)}
+        for file in sorted(own):
+            if rank(file) is None:
+                yield f"{file}: architecture.md does not list its folder"
+            elif later := [other for other in graph[file] & own
+                           if (rank(other) or 0) > rank(file)]:
+                yield f"{file}: it calls a later folder: {' '.join(later)}"
+
+
 def main(build, *files):
     graph = call_graph(Path(build), [f for f in files if f.endswith(".c")])
-    for violation in (*check_text(files), *check_cycles(graph)):
+    for violation in (*check_text(files), *check_cycles(graph),
+                      *check_order(graph)):
         print(violation)
 
 

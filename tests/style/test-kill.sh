@@ -19,12 +19,11 @@ src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
 src/engine/data/data-job.c
-src/engine/fencing/iscsi/gate-start.c
-src/engine/migrate/worker.c
+src/engine/access/iscsi/gate-start.c
+src/engine/state/worker.c
 src/node/main.c
 src/node/moves.c
 src/node/process.c
-src/ops/move/move-batch.c
 src/send/cancel-send.c
 src/send/import.c
 src/send/ssh.c

@@ -20,16 +20,20 @@ plant_cycle() { # NAME LENGTH
 }
 
 planted=$(
-    cd "$work" && mkdir -p src/{ops,config,virt} || exit
+    cd "$work" && mkdir -p src/{ops/{lookup,move},config,virt} || exit
     cp "$QM_SRC/src/config/param-table.c" src/config
     echo 'xmlNode *n;' | tee src/virt/xml.h >src/ops/xml.h
     echo 'qm_params p = {0};' | tee src/config/params.h >src/ops/params.h
     echo 'getenv("OCF_RESKEY_mode");' >src/ops/env.h
     plant_cycle five 5
     plant_cycle six 6
-    "$check" . src/*/*.h src/ops/*.c | cut -d: -f1 | xargs
+    echo 'void up(void); void down(void) { up(); }' >src/ops/move/down.c
+    echo 'void down(void); void up(void) { down(); }' >src/ops/lookup/up.c
+    for file in src/ops/*/*.c; do gcc -c -o "${file%c}o" "$file"; done
+    "$check" . src/*/*.h src/ops/*.c src/ops/*/*.c | cut -d: -f1 | xargs
 )
-[[ $planted == "src/ops/env.h src/ops/params.h src/ops/xml.h src/ops/six0.c" ]] || {
+[[ $planted == "src/ops/env.h src/ops/params.h src/ops/xml.h src/ops/six0.c \
+src/ops/lookup/up.c" ]] || {
     echo "planted violations; seen: $planted"
     exit 1
 }

@@ -254,6 +254,45 @@ settings_of_the_daemon(void **state)
     assert_null(qm__given_setting(NULL, "policy"));
 }
 
+#define SET(id, rule, value)                                                   \
+    "<instance_attributes id='" id "'>" rule "<nvpair id='" id                 \
+    "p' name='mode' value='" value "'/></instance_attributes>"
+#define WEB(sets)                                                              \
+    "<primitive id='web' class='ocf' provider='quickmig' "                     \
+    "type='VirtualMachine'>" sets "</primitive>"
+
+static void
+the_shortcut_agrees_with_the_scheduler(void **state)
+{
+    static const char *const resources[] = {
+        WEB(SET("a", "", "a&amp;b")), /* only this one is literal */
+        WEB(SET("a", "", "#default")),
+        WEB(SET("a", "", "live") SET("b", "", "quick")),
+        WEB(SET("a",
+                "<rule id='r' score='0'><expression id='e' "
+                "attribute='x' operation='defined'/></rule>",
+                "live")),
+        "<group id='g'>" SET("a", "", "live") WEB("") "</group>",
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(resources); i++) {
+        g_autofree char *cib = g_strdup_printf(
+            "<cib validate-with='pacemaker-3.0' admin_epoch='0' epoch='1' "
+            "num_updates='0'><configuration><crm_config/><nodes><node id='1' "
+            "uname='n1'/></nodes><resources>%s</resources><constraints/>"
+            "</configuration><status/></cib>",
+            resources[i]);
+        g_autoptr(qm_given) literal = qm__given_literal(cib_of(cib)),
+                            own = NULL, real = NULL;
+
+        assert_int_equal(literal != NULL, i == 0);
+        CHECK_OK(qm__given_of(cib_of(cib), "n1", INT64_MAX, &own, &err));
+        CHECK_OK(qm__cib_given(cib, "n1", INT64_MAX, &real, &err));
+        assert_true(qm__same(qm__given_get(own, "web", "mode"),
+                             qm__given_get(real, "web", "mode")));
+    }
+}
+
 static void
 what_is_no_configuration(void **state)
 {
@@ -285,6 +324,7 @@ main(void)
         cmocka_unit_test(the_node_s_state_does_not_matter),
         cmocka_unit_test(the_agent_s_environment),
         cmocka_unit_test(settings_of_the_daemon),
+        cmocka_unit_test(the_shortcut_agrees_with_the_scheduler),
         cmocka_unit_test(what_is_no_configuration),
     };
 

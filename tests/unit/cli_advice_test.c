@@ -11,7 +11,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "image/room.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 
 #define GIB (UINT64_C(1) << 30)

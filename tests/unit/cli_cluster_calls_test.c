@@ -33,8 +33,10 @@ bool __wrap_qm__placement_look(const char *resource, const char *node,
 bool __wrap_qm__cib_query(int64_t deadline, char **ret_xml, GError **error);
 bool __wrap_qm__cib_graph(const char *cib, int64_t deadline, char **ret_graph,
                           GError **error);
-bool __wrap_qm__placement_clear(const qm_constraint *constraint,
-                                int64_t deadline, GError **error);
+bool __wrap_qm__cib_remove_all(const char *path, const char *key,
+                               const GPtrArray *ids, int64_t deadline,
+                               GError **error);
+void __wrap_qm__cluster_await_news(int64_t deadline);
 
 static int64_t now = QM_S;
 static unsigned failures; /* so many times there is no answer */
@@ -99,13 +101,21 @@ __wrap_qm__cib_graph(const char *cib, int64_t deadline, char **ret_graph,
 }
 
 bool
-__wrap_qm__placement_clear(const qm_constraint *constraint, int64_t deadline,
-                           GError **error)
+__wrap_qm__cib_remove_all(const char *path, const char *key,
+                          const GPtrArray *ids, int64_t deadline,
+                          GError **error)
 {
     if (!answers(error))
         return false;
-    g_string_append_printf(cleared, "%s ", constraint->id);
+    QM_EACH_IN (const char, id, ids)
+        g_string_append_printf(cleared, "%s ", id);
     return true;
+}
+
+void
+__wrap_qm__cluster_await_news(int64_t deadline)
+{
+    now += QM_S;
 }
 
 static void

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "unit.h"
-#include "ops/remote/remote-vault.h"
+#include "ops/lookup/remote-vault.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/resource/storage-deps.h"
 #include "models.h"

@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "unit.h"
 #include "engine/engine-private.h"
-#include "engine/migrate/worker.h"
+#include "engine/state/worker.h"
 
 #define VAULT "/vm/vault"
 

@@ -7,7 +7,7 @@
 #include "unit.h"
 #include "base/fail.h"
 #include "engine/fencing/fencing.h"
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
 

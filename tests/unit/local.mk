@@ -47,9 +47,9 @@ check_PROGRAMS += tests/unit/ops_registry_test
 TESTS += tests/unit/ops_registry_test
 tests_unit_ops_registry_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
-check_PROGRAMS += tests/unit/cli_fleet_test
-TESTS += tests/unit/cli_fleet_test
-tests_unit_cli_fleet_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+check_PROGRAMS += tests/unit/cli_interrupt_test
+TESTS += tests/unit/cli_interrupt_test
+tests_unit_cli_interrupt_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/cli_cluster_calls_test
 TESTS += tests/unit/cli_cluster_calls_test
@@ -58,7 +58,7 @@ tests_unit_cli_cluster_calls_test_LDADD = \
 tests_unit_cli_cluster_calls_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=poll -Wl,--wrap=qm__placement_look \
 	-Wl,--wrap=qm__cib_query -Wl,--wrap=qm__cib_graph \
-	-Wl,--wrap=qm__placement_clear
+	-Wl,--wrap=qm__cib_remove_all -Wl,--wrap=qm__cluster_await_news
 
 check_PROGRAMS += tests/unit/cli_doctor_all_test
 TESTS += tests/unit/cli_doctor_all_test
@@ -293,6 +293,7 @@ tests_unit_crc32c_vectors_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/probe_history_test
 TESTS += tests/unit/probe_history_test
+tests_unit_probe_history_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=qm__library_call
 tests_unit_probe_history_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/reconcile_decide_test
@@ -712,7 +713,6 @@ check_PROGRAMS += tests/unit/storage_told_test
 TESTS += tests/unit/storage_told_test
 tests_unit_storage_told_test_SOURCES = \
 	tests/unit/storage_told_test.c \
-	src/node/reconcile/attribute-rate.c \
 	src/node/reconcile/attributes.c \
 	src/node/storage.c
 tests_unit_storage_told_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
@@ -819,14 +819,6 @@ check_PROGRAMS += tests/unit/remote_test
 TESTS += tests/unit/remote_test
 tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
-check_PROGRAMS += tests/unit/attribute_rate_test
-TESTS += tests/unit/attribute_rate_test
-tests_unit_attribute_rate_test_SOURCES = \
-	tests/unit/attribute_rate_test.c src/node/reconcile/attribute-rate.c
-tests_unit_attribute_rate_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
-tests_unit_attribute_rate_test_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=qm__library_call
-
 check_PROGRAMS += tests/unit/backup_test
 TESTS += tests/unit/backup_test
 tests_unit_backup_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
@@ -840,3 +832,11 @@ tests_unit_send_way_test_LDFLAGS = $(AM_LDFLAGS) \
 check_PROGRAMS += tests/unit/events_test
 TESTS += tests/unit/events_test
 tests_unit_events_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/reporter_backups_test
+TESTS += tests/unit/reporter_backups_test
+tests_unit_reporter_backups_test_SOURCES = tests/unit/reporter_backups_test.c \
+	src/node/reporter/inspect-storage.c src/node/reporter/inspection.c
+tests_unit_reporter_backups_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+tests_unit_reporter_backups_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__cib_load,--wrap=qm__vm_reports_all,--wrap=qm__vm_reports_read

@@ -7,7 +7,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib.h"
-#include "engine/fencing/file/nfs-takeover.h"
+#include "engine/access/file/nfs-takeover.h"
 #include "storage/nfs-lease.h"
 #include "scratch_dir.h"
 #include "unit.h"

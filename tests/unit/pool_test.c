@@ -9,7 +9,7 @@
 #include "base/url.h"
 #include "disk/rbd/rbd.h"
 #include "image/room.h"
-#include "ops/vault/pool.h"
+#include "ops/lookup/pool.h"
 #include "unit.h"
 #include "vault/vault-pool.h"
 

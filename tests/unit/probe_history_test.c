@@ -14,17 +14,37 @@
     "' transition-magic='" magic "'/>"
 #define RUNNING(id, magic) OP(id, "monitor", "0", "0", magic)
 #define PROBED(magic)      RUNNING("last", magic) RUNNING("last_failure", magic)
+#define STATE(node)                                                            \
+    "<node_state uname='" node "'><lrm_resource id='web' provider='quickmig' " \
+    "type='VirtualMachine'>%s</lrm_resource></node_state>"
 
 /* @history is n2's; n1 has a duplicate of its own. */
 static qm_cib *
 cib_with(const char *history)
 {
-    g_autofree char *text =
-        g_strdup_printf("<cib><status><node_state uname='n1'>%s</node_state>"
-                        "<node_state uname='n2'>%s</node_state></status></cib>",
-                        PROBED("1"), history);
+    g_autofree char *text = g_strdup_printf("<cib><status>" STATE("n1")
+                                                STATE("n2") "</status></cib>",
+                                            PROBED("1"), history);
 
     return cib_of(text);
+}
+
+static char *deleted; /* an XPath */
+
+bool __wrap_qm__library_call(const char *const *request, const char *input,
+                             const char *what, int64_t deadline, char **ret_out,
+                             GError **error);
+
+bool
+__wrap_qm__library_call(const char *const *request, const char *input,
+                        const char *what, int64_t deadline, char **ret_out,
+                        GError **error)
+{
+    if (ret_out != NULL)
+        *ret_out = g_strdup(cib_with(PROBED("2"))->text);
+    else
+        deleted = g_strdup(request[1]);
+    return true;
 }
 
 static int
@@ -43,15 +63,16 @@ count_matches(const char *xpath, const char *history)
 static void
 a_later_failure_is_not_matched(void **state)
 {
-    const qm_cib *cib = cib_with(PROBED("2"));
-    g_autofree char *xpath = qm__probe_duplicate_find(cib, "web", "n2");
+    g_autofree char *xpath = NULL;
 
-    assert_non_null(xpath);
-    assert_int_equal(count_matches(xpath, PROBED("2")), 1);
+    assert_true(qm__probe_has_duplicate(cib_with(PROBED("2")), "web", "n2"));
+    CHECK_OK(qm__probe_duplicates_remove(INT64_MAX, &err));
+    xpath = g_steal_pointer(&deleted);
+    assert_int_equal(count_matches(xpath, PROBED("2")), 2);
     assert_int_equal(
         count_matches(xpath, RUNNING("last", "2")
                                  OP("last_failure", "monitor", "0", "1", "3")),
-        0);
+        1);
 }
 
 static void
@@ -70,7 +91,7 @@ other_entries_stay(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(histories); i++) {
         const qm_cib *cib = cib_with(histories[i]);
 
-        assert_null(qm__probe_duplicate_find(cib, "web", "n2"));
+        assert_false(qm__probe_has_duplicate(cib, "web", "n2"));
     }
 }
 

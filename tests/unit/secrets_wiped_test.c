@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "engine/fencing/iscsi/gate-client.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "virt/vm.h"
 #include "settings.h"
 #include "unit.h"

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "ops/cluster/resource-wait.h"
 #include "pacemaker/cluster.h"
 #include "send/send.h"

@@ -11,7 +11,7 @@
 #include "unit.h"
 #include "base/share.h"
 #include "base/timeouts.h"
-#include "ops/status/cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 #include "virt/health-report.h"
 
 static char *lock_path, *fifo;

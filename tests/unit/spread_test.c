@@ -214,12 +214,26 @@ one_after_the_other(void **state)
     assert_int_equal(qm__spread_node(s, "n9"), -1);
 }
 
+static void
+a_published_plan_is_kept(void **state)
+{
+    static const row two = {"", "", "64 64 64", "1@1 1@1", NULL, "", ""};
+    g_autoptr(qm_spread) s = spread(&two);
+
+    assert_string_equal(qm__spread_next(s, "v2"), "n3");
+    s->told[s->c->nodes->len + 1] = 1; /* v2 on n2 */
+    qm__spread_plan(s);
+    assert_string_equal(qm__spread_next(s, "v2"), "n2");
+    assert_string_equal(qm__spread_next(s, "v1"), "n3");
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(where_they_go),
         cmocka_unit_test(one_after_the_other),
+        cmocka_unit_test(a_published_plan_is_kept),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,7 +4,7 @@
  * A stop request applies to the stop that it was made for, and to no other.
  */
 #include "config.h"
-#include "engine/action/stop-request.h"
+#include "engine/state/stop-request.h"
 #include "unit.h"
 #include "models.h"
 

@@ -12,7 +12,7 @@
 #include <glib/gstdio.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "engine/migrate/queue.h"
+#include "engine/state/queue.h"
 #include "unit.h"
 
 #define NOW (1000 * QM_S)

@@ -14,7 +14,7 @@
 #include "unit.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "engine/migrate/worker.h"
+#include "engine/state/worker.h"
 
 static const uint8_t uuid[QM_UUID_LEN] = {1, 2, 3};
 static char dir[] = "/tmp/qm-worker.XXXXXX";

@@ -29,7 +29,7 @@
 #include "storage/scsi/reservation.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
-#include "engine/fencing/iscsi/lun-session.h"
+#include "engine/access/iscsi/lun-session.h"
 
 static bool
 refuse(const qm_engine *e, GError **error, const char *why)

@@ -20,10 +20,10 @@
 #include "virt/vm-states.h"
 #include "engine/engine-private.h"
 #include "engine/fencing/file/fencing-file.h"
-#include "engine/hotplug/disk-move.h"
+#include "engine/definition/hotplug/disk-move.h"
 #include "virt/stall.h"
 #include "engine/outage/share-outage.h"
-#include "engine/data/idle-copy.h"
+#include "engine/action/idle-copy.h"
 
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
@@ -252,7 +252,7 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
         g_autoptr(GError) why = NULL;
 
         if (look(e, probe, patient, ret_running, &why)) {
-            if (*ret_running && !probe)
+            if (*ret_running && !probe && qm__sources_are_due(e))
                 qm__sources_watch(e);
             else if (!*ret_running && e->lock != NULL)
                 qm__idle_sync(e);

@@ -30,7 +30,7 @@
 #include "pacemaker/edit/stop-hold.h"
 #include "postpone.h"
 #include "engine/outage/share-outage.h"
-#include "stop-request.h"
+#include "engine/state/stop-request.h"
 #include "base/cause.h"
 #include "base/daemon.h"
 #include "engine/give-way.h"

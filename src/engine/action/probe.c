@@ -19,9 +19,9 @@
 #include <string.h>
 #include "base/fail.h"
 #include "base/uuid-text.h"
-#include "engine/action/stop-request.h"
+#include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
-#include "engine/integrity/watermark.h"
+#include "engine/boot/watermark.h"
 #include "storage/scsi/reservation.h"
 #include "postpone.h"
 

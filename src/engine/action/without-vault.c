@@ -9,15 +9,15 @@
 #include <inttypes.h>
 #include "base/daemon.h"
 #include "base/fail.h"
-#include "engine/guest/shutdown.h"
-#include "engine/fencing/iscsi/reserved.h"
+#include "engine/boot/shutdown.h"
+#include "engine/access/iscsi/reserved.h"
 #include "engine/engine-private.h"
 #include "virt/stall.h"
 #include "postpone.h"
 #include "engine/outage/start-failure.h"
 #include "engine/outage/share-outage.h"
+#include "engine/record/guest-events.h"
 
-#define SEEN     "seen" /* note: when a monitor read the vault */
 #define SEEN_FOR (60 * QM_S)
 
 bool
@@ -112,6 +112,9 @@ end_blind(qm_engine *e, const qm_local *note, GError **error)
 static bool
 stop_noted(qm_engine *e, const qm_local *note, GError **error)
 {
+    bool healthy = qm__vm_started(note->uuid) != 0 &&
+                   qm__local_failure_age(note->uuid) == 0;
+
     if (!qm__engine_lock_vm(e, note->uuid, QM_WORKER_REAP, e->t.fallback,
                             error) ||
         !connect_blind(e, note, error) || !end_blind(e, note, error))
@@ -125,6 +128,8 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
     if (!qm__cluster_publish_released(e->cluster, note->uuid, note->generation,
                                       qm__engine_call(e, e->t.end), error))
         return false;
+    if (healthy)
+        qm__engine_record_blind_stop(e, note->generation);
     qm__engine_report(e, "stop",
                       "stopped without its vault; released generation %" PRIu64,
                       note->generation);
@@ -219,24 +224,6 @@ qm__engine_is_stalled(qm_engine *e, const GError *why)
         }
     }
     return text != NULL;
-}
-
-void
-qm__engine_seen(qm_engine *e)
-{
-    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", qm__now());
-
-    /* Without it the next monitor reads the vault, too. */
-    (void) qm__note_write(qm__engine_uuid(e), SEEN, text, NULL);
-}
-
-int64_t
-qm__seen_ago(const uint8_t *uuid)
-{
-    g_autofree char *text = qm__note_read(uuid, SEEN);
-    int64_t then = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
-
-    return then > 0 && then <= qm__now() ? qm__now() - then : INT64_MAX;
 }
 
 bool

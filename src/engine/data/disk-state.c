@@ -6,7 +6,7 @@
 #include "base/crash.h"
 #include "disk/disk.h"
 #include "domain/edit/disk-edit.h"
-#include "engine/definition/definition-sync.h"
+#include "engine/state/definition-sync.h"
 #include "engine/engine-private.h"
 #include "engine/integrity/shared-paths.h"
 #include "vault/vm-disks.h"

@@ -15,7 +15,7 @@
 #include "domain/edit/marks.h"
 #include "domain/pending.h"
 #include "copy-edits.h"
-#include "engine/hotplug/iscsi/ungated-luns.h"
+#include "engine/definition/hotplug/iscsi/ungated-luns.h"
 #include "virt/vm-scratch.h"
 #include "image/room.h"
 #include "engine/data/disk-state.h"

@@ -17,11 +17,11 @@
 #include <unistd.h>
 #include "base/fd.h"
 #include "base/crash.h"
-#include "definition-sync.h"
+#include "engine/state/definition-sync.h"
 #include "domain/edit/devices.h"
 #include "engine/guest/libvirt-jobs.h"
 #include "copy-edits.h"
-#include "engine/hotplug/iscsi/ungated-luns.h"
+#include "engine/definition/hotplug/iscsi/ungated-luns.h"
 #include "disk-sources.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-copy.h"
@@ -30,7 +30,7 @@
 #include "engine/firmware/firmware.h"
 #include "vault/vault-storage.h"
 #include "vault/vm-disks.h"
-#include "engine/hotplug/disk-move.h"
+#include "engine/definition/hotplug/disk-move.h"
 #include "engine/fencing/file/fencing-file.h"
 #include "engine/data/data-job.h"
 #include "engine/data/image-stamps.h"
@@ -250,6 +250,14 @@ bool
 qm__sources_adopt(qm_engine *e, GError **error)
 {
     return compare(e, true, error);
+}
+
+bool
+qm__sources_are_due(const qm_engine *e)
+{
+    int64_t age = qm__sources_age(qm__engine_uuid(e));
+
+    return !e->routine || age < 0 || age >= 55 * QM_S;
 }
 
 void

@@ -20,6 +20,8 @@ bool qm__sources_reload(qm_engine *e, GError **error);
 bool qm__sources_look(qm_engine *e, GError **error);
 /* The same, in passing: a failure is only reported. */
 void qm__sources_watch(qm_engine *e);
+/* A routine monitor does that once a minute. */
+bool qm__sources_are_due(const qm_engine *e);
 /* As qm__sources_look(), and hot-plugged LUNs go into the vault's XML. */
 bool qm__sources_adopt(qm_engine *e, GError **error);
 /* The note (base/runtime.h) with the domain's summary (virt/vm-copy.h) at the

@@ -85,8 +85,9 @@ describe(const qm_disk *l)
 static char *
 cache_path(const peer *p)
 {
-    g_autofree char *hash =
-        g_compute_checksum_for_string(G_CHECKSUM_SHA1, p->resource->vault, -1);
+    g_autofree char *hash = g_compute_checksum_for_string(
+        G_CHECKSUM_SHA1,
+        p->resource != NULL ? p->resource->vault : QM_UUID_TEXT(p->uuid), -1);
 
     return g_build_filename(qm__run_dir(), "identities", hash, NULL);
 }
@@ -114,6 +115,8 @@ cache_clears(const search *s, const peer *p)
     struct stat st;
 
     if (stat(path, &st) != 0 || ABS(time(NULL) - st.st_mtime) > CACHE_SECONDS ||
+        st.st_mtim.tv_sec * QM_S + st.st_mtim.tv_nsec / 1000 <
+            s->claim->trusts_us ||
         !g_file_get_contents(path, &text, NULL, NULL))
         return false;
     lines = g_strsplit(text, "\n", -1);
@@ -174,6 +177,8 @@ read_domain(const search *s, peer *p)
     qm__disk_complete_chains(layers, &host);
     for (guint i = 0; i < layers->len; i++)
         compare_layer(s, p, layers->pdata[i], &host, lines);
+    if (s->cached)
+        cache_store(p, lines->str);
 }
 
 static void
@@ -187,8 +192,6 @@ read_resource(const search *s, peer *p)
     g_autoptr(qm_vault) vault = NULL;
     g_autofree char *xml = NULL, *uuid = NULL;
 
-    if (s->cached && cache_clears(s, p))
-        return;
     p->unread = !qm__host_open_vault(p->resource->vault, &host, &vault, NULL) ||
                 !qm_vault_read_record(vault, &p->record, NULL) ||
                 !qm_vault_read_xml(vault, &xml, NULL) ||
@@ -218,9 +221,11 @@ read_resource(const search *s, peer *p)
 static void
 read_peer(void *data, void *opaque)
 {
+    const search *s = opaque;
     peer *p = data;
 
-    (p->resource != NULL ? read_resource : read_domain)(opaque, p);
+    if (!s->cached || !cache_clears(s, p))
+        (p->resource != NULL ? read_resource : read_domain)(opaque, p);
 }
 
 /* VMs that libvirt runs here without the cluster.  Not for a start, which
@@ -322,9 +327,10 @@ qm__ownership_check(const qm_claim *claim, const GPtrArray *resources,
     g_autoptr(GString) unread = g_string_new(NULL);
     search s = {.claim = claim,
                 .deadline = deadline,
-                .cached = resources->len >= CACHE_FROM_VMS &&
-                          claim->record != NULL &&
-                          claim->record->generation > 0};
+                .cached =
+                    claim->trusts_us > 0 ||
+                    (resources->len >= CACHE_FROM_VMS &&
+                     claim->record != NULL && claim->record->generation > 0)};
     bool listed = false;
 
     g_array_set_clear_func(peers, clear_peer);

@@ -19,6 +19,8 @@ typedef struct {
     const qm_source_note *sources; /* may be NULL */
     const char *hypervisor;        /* NULL: the default */
     bool replaces; /* the VM in this vault is being overwritten on purpose */
+    /* What this node has read since then is not read again; 0: it is. */
+    int64_t trusts_us;
 
     /* Of a start.  NULL: it is a new definition, which loses every conflict. */
     const char *resource;

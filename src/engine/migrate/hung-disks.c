@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include "engine/engine-private.h"
-#include "engine/hotplug/iscsi/ungated-luns.h"
+#include "engine/definition/hotplug/iscsi/ungated-luns.h"
 #include "virt/vm-ping.h"
 #include "vault/vm-disks.h"
 

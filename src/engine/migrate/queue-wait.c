@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 #include "queue-wait.h"
-#include "worker.h"
+#include "engine/state/worker.h"
 #include "base/fail.h"
 #include "engine/give-way.h"
 #include "engine/engine-private.h"

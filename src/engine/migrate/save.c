@@ -15,12 +15,12 @@
 #include "base/fail.h"
 #include "base/patience.h"
 #include "base/urgent.h"
-#include "engine/fencing/file/file-shield.h"
+#include "engine/access/file/file-shield.h"
 #include "engine/engine-private.h"
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
 #include "transport.h"
-#include "worker.h"
+#include "engine/state/worker.h"
 
 #define TARGET_FIRST QM_S        /* how long a target that is taking over has */
 #define LOAD_AT_MOST (10 * QM_S) /* for its QEMU to read the last bytes */

@@ -20,14 +20,13 @@
 
 #define CHECKS_PER_PASS 32
 
+/* The first call removes those of all VMs. */
 static bool
 deduplicate(const qm_pass *p, qm_pass_vm *vm, GError **error)
 {
-    g_autofree char *entry =
-        qm__probe_duplicate_find(p->cib, vm->view.resource, p->self.name);
-
-    return qm__probe_duplicate_remove(entry, qm__deadline_in(QM_PASS_CALL),
-                                      error);
+    QM_EACH_IN (qm_vm_view, other, p->node.vms)
+        other->changes &= ~(unsigned) QM_DO_DEDUPLICATE;
+    return qm__probe_duplicates_remove(qm__deadline_in(QM_PASS_CALL), error);
 }
 
 static bool

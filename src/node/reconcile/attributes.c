@@ -11,7 +11,6 @@
 #include "config.h"
 #include <stdio.h>
 #include <unistd.h>
-#include "attribute-rate.h"
 #include "attributes.h"
 #include "base/each.h"
 #include "base/key-file.h"
@@ -24,11 +23,12 @@
 #include "pacemaker/model/published.h"
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
+#include "pacemaker/attribute-batch.h"
 
-#define CALL              (10 * QM_S)
-#define CHANGES_PER_QUERY 4 /* for migrations */
-#define BAN               "no"
-#define LAST_RESORT       "last"
+#define CALL        (10 * QM_S)
+#define AT_ONCE     100 /* changes in one update of the CIB */
+#define BAN         "no"
+#define LAST_RESORT "last"
 
 /* Other files of the directory. */
 #define LOCK       ".lock"
@@ -44,7 +44,6 @@ struct qm_attr_batch {
     const qm_cib *cib;
     const char *self;
     GQueue changes;
-    qm_attr_rate rate;
 };
 
 /* @name NULL: the directory. */
@@ -263,11 +262,8 @@ qm_attr_batch *
 qm__attr_batch_new(const qm_cib *cib, const char *self)
 {
     qm_attr_batch *batch = g_new(qm_attr_batch, 1);
-    unsigned nodes = 0;
 
-    QM_EACH (n, cib->states)
-        nodes += n->online;
-    *batch = (qm_attr_batch){cib, self, G_QUEUE_INIT, qm__attr_rate_new(nodes)};
+    *batch = (qm_attr_batch){cib, self, G_QUEUE_INIT};
     return batch;
 }
 
@@ -292,6 +288,19 @@ qm__attr_batch_add(qm_attr_batch *batch, const char *name, const char *value,
     g_queue_push_tail(&batch->changes, c);
 }
 
+void
+qm__attr_batch_drop(qm_attr_batch *batch, const char *prefix)
+{
+    for (guint left = batch->changes.length; left > 0; left--) {
+        change *c = g_queue_pop_head(&batch->changes);
+
+        if (g_str_has_prefix(c->name, prefix))
+            free_change(c);
+        else
+            g_queue_push_tail(&batch->changes, c);
+    }
+}
+
 /* A start that has begun meanwhile may succeed, and a ban would stop it. */
 static bool
 bans_own_guest(const change *c)
@@ -303,33 +312,53 @@ bans_own_guest(const change *c)
 }
 
 static bool
-apply(const change *c, int64_t deadline)
+apply(const change *c)
 {
-    bool written = bans_own_guest(c) || write_now(c->name, c->value, deadline);
+    bool written = bans_own_guest(c) || write_now(c->name, c->value, INT64_MAX);
 
     return bans_own_guest(c) ? write_now(c->name, LAST_RESORT, INT64_MAX)
                              : written;
 }
 
+/* Returns the first change that is left. */
+static const GList *
+write_ahead(const qm_attr_batch *batch, const GList *next, int64_t deadline)
+{
+    g_autoptr(GHashTable) values = g_hash_table_new(g_str_hash, g_str_equal);
+    g_autoptr(GError) why = NULL;
+
+    for (unsigned n = 0; next != NULL && n < AT_ONCE; next = next->next, n++) {
+        const change *c = next->data;
+
+        if (!bans_own_guest(c))
+            g_hash_table_insert(values, c->name, c->value);
+    }
+    if (g_hash_table_size(values) > 1 &&
+        !qm__attributes_write_ahead(batch->cib, batch->self, values, deadline,
+                                    &why))
+        qm__info("%s", why->message);
+    return next;
+}
+
+/* What the CIB has must reach the attribute manager, whatever the deadline. */
 static bool
 apply_all(qm_attr_batch *batch, int64_t deadline)
 {
-    unsigned made = 0;
+    const GList *c = batch->changes.head;
 
-    for (const GList *c = batch->changes.head; c != NULL; c = c->next) {
-        if (!qm__attr_rate_allows(&batch->rate, deadline))
-            return false;
-        if (batch->rate.changes++ == 0) /* it may have waited */
-            made = 0;
-        if (made++ % CHANGES_PER_QUERY == 0 &&
-            qm__cluster_is_migrating(MIN(deadline, qm__deadline_in(CALL)))) {
+    while (c != NULL && !qm__passed(deadline)) {
+        int64_t call = MIN(deadline, qm__deadline_in(CALL));
+
+        if (qm__cluster_is_migrating(call)) {
             (void) store(EXPIRED, "");
             return false;
         }
-        if (!apply(c->data, deadline))
-            return false;
+        for (const GList *end = write_ahead(batch, c, call); c != end;
+             c = c->next)
+            if (!apply(c->data))
+                return false;
     }
-    return true;
+    return c == NULL;
 }
 
 bool

@@ -169,10 +169,9 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
 {
     qm_vm_view *v = &vm->view;
     const char *id = v->resource, *self = p->self.name;
-    g_autofree char *duplicate = qm__probe_duplicate_find(p->cib, id, self);
     g_autofree char *reason = g_strconcat(QM_TOLD_REASON, id, NULL);
 
-    v->duplicate = duplicate != NULL;
+    v->duplicate = qm__probe_has_duplicate(p->cib, id, self);
     v->obstacle = qm__cib_transient(p->cib, self, reason) != NULL;
     v->failed = find_failed_start(p, vm);
     v->sticks = v->failed == QM_FAILED_OTHER && sticks(p->cib, id);
@@ -218,8 +217,8 @@ read_parameters(qm_pass *p, GError **error)
         if (!v->lost_elsewhere && (!v->here || v->storage.loss == QM_LOSS_NONE))
             continue;
         if (given == NULL &&
-            !qm__cib_given(p->cib->text, p->self.name,
-                           qm__deadline_in(QM_PASS_CALL), &given, error))
+            !qm__given_of(p->cib, p->self.name, qm__deadline_in(QM_PASS_CALL),
+                          &given, error))
             return false;
         vm->config = qm__given_config(given, v->resource);
         params = qm__config_params(vm->config);

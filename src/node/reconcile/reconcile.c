@@ -45,7 +45,8 @@ poll_schedule(gpointer unused)
     if (schedule.pass != 0)
         return G_SOURCE_CONTINUE;
     /* A pass would compete with a worker whose guest is paused. */
-    if (!qm__moves_are_running() && qm__attributes_pending())
+    if (!qm__moves_are_running() && qm__attributes_pending() &&
+        !qm__rush_lasts())
         schedule.due = MIN(schedule.due, qm__deadline_in(FOLLOW_UP));
     if (qm__reconcile_requested())
         schedule.follow_up = qm__deadline_in(FOLLOW_UP);

@@ -7,7 +7,7 @@
 #include "config.h"
 #include "hints/storage-word.h"
 #include "inspection.h"
-#include "ops/status/cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/fence-devices.h"
 #include "pacemaker/rest.h"

@@ -10,7 +10,7 @@
 #include "base/units.h"
 #include "inspection.h"
 #include "ops/diagnose/vm-problems.h"
-#include "ops/vault/pool.h"
+#include "ops/lookup/pool.h"
 #include "pacemaker/cib.h"
 #include "vault/definition.h"
 

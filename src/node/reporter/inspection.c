@@ -11,6 +11,7 @@
 void
 qm__inspection_begin(qm_inspection *in, int64_t period)
 {
+    in->round_began = qm__now();
     in->due = qm__deadline_in(period);
     in->log = qm__ev_log_load();
     in->open = qm__ev_open(in->log);
@@ -21,6 +22,10 @@ qm__inspection_begin(qm_inspection *in, int64_t period)
 void
 qm__inspection_end(qm_inspection *in)
 {
+    /* A large cluster needs the CPU for its failover. */
+    int64_t rest = MIN(5 * (qm__now() - in->round_began), 5 * QM_S);
+
+    in->due = MAX(in->due, qm__deadline_in(rest));
     g_clear_pointer(&in->before, g_hash_table_unref);
     g_clear_pointer(&in->open, g_hash_table_unref);
     g_clear_pointer(&in->log, g_ptr_array_unref);

@@ -21,6 +21,7 @@ typedef struct {
     const char *self;
     int64_t began_us; /* this reporter */
     /* During a round: */
+    int64_t round_began;
     GPtrArray *log;
     GHashTable *open, *before; /* the latter is the last round's @since */
 } qm_inspection;

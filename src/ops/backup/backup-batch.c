@@ -8,16 +8,18 @@
 #include "config.h"
 #include "backup-batch.h"
 #include "base/strv.h"
-#include "ops/data/holder.h"
-#include "ops/status/vm-report.h"
+#include "ops/remote/holder.h"
+#include "ops/lookup/vm-report.h"
 #include "pacemaker/backup-failure.h"
 #include "pacemaker/cib.h"
 #include "events/event-log.h"
+#include "base/daemon.h"
 
 #define RETRY_EVERY       (2 * QM_S)
 #define SETTLE_TIME       (60 * QM_S)
 #define MIGRATION_TIME    (30 * 60 * QM_S)
 #define DISPLACEMENTS_MAX 3
+#define GIVE_WAY          (300 * QM_S) /* to migrations and failovers */
 
 typedef struct {
     qm_vm_ref *ref;
@@ -99,11 +101,15 @@ attempt(runner *r, job *j)
     qm_backup_request request = r->batch->each;
     g_auto(qm_backup_result) result = {0};
     g_autoptr(GError) why = NULL;
+    int64_t until = qm__deadline_in(GIVE_WAY);
     bool first = j->due == 0;
 
     request.vm = j->ref->resource != NULL ? j->ref->resource : j->ref->vault;
     if (!qm__passed(j->due))
         g_usleep((gulong) qm__remaining(j->due));
+    while (r->batch->local && qm__rush_lasts() && !qm__op_cancelled(r->ctx) &&
+           !qm__passed(until))
+        g_usleep(QM_S);
     if (qm__op_cancelled(r->ctx)) {
         g_set_error(&why, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
     } else if (!qm__data_run(r->ctx, &qm__remote_backup, request.vm, &request,

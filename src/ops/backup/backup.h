@@ -7,7 +7,7 @@
 #define QM_BACKUP_H
 
 #include "ops/remote/remote.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "retention.h"
 
 typedef struct {

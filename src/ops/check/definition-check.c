@@ -12,7 +12,7 @@
 #include "domain/edit/machine-type.h"
 #include "domain/edit/marks.h"
 #include "virt/vm-scratch.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 
 #define PROBE_TIME (60 * QM_S) /* libvirt may have to probe QEMU first */
 

@@ -16,7 +16,7 @@
 #include "domain/domxml-text.h"
 #include "image/room.h"
 #include "storage/scsi/lun.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "storage/scsi/reservation.h"
 #include "virt/vm.h"
 #include "vault/vault-storage.h"

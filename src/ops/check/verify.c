@@ -13,7 +13,7 @@
 #include "rating/capacity.h"
 #include "ops/registry.h"
 #include "verify.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "ops/cluster/cluster-state.h"
 
 #define POLL_MS      400

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "weak-locks.h"
 
 static void

@@ -12,6 +12,7 @@
 #include "cluster-retry.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/rest.h"
+#include "pacemaker/change.h"
 
 #define CALL    (20 * QM_S)
 #define SILENCE (10 * QM_S) /* of a cluster that is there */
@@ -78,7 +79,7 @@ qm__await_idle(const qm_op_context *ctx, int64_t deadline, GError **error)
                 return true;
             if (!may_wait(ctx, deadline, error))
                 return false;
-            (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
+            qm__cluster_await_news(deadline - LOOK_MS * QM_MS);
         } else if (!may_wait(ctx, deadline, error)) {
             return false;
         } else if (!may_ask_again(&until, why)) {
@@ -90,30 +91,23 @@ qm__await_idle(const qm_op_context *ctx, int64_t deadline, GError **error)
 /* --- constraints --------------------------------------------------------- */
 
 static bool
-withdraw(const qm_cib *cib, const char *resource, const char *from,
-         const char *to, int64_t deadline, GError **error)
-{
-    g_autoptr(GPtrArray) found = qm__placement_of_cib(cib, resource, from);
-
-    QM_EACH_IN (const qm_constraint, c, found)
-        if (!c->ban && (to == NULL || strcmp(c->node, to) == 0) &&
-            !qm__placement_clear(c, deadline, error))
-            return false;
-    return true;
-}
-
-static bool
 withdraw_all(const GPtrArray *resources, const char *from, const char *to,
              int64_t deadline, GError **error)
 {
+    g_autoptr(GPtrArray) ids = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__cib_load(deadline, &cib, error))
         return false;
-    for (guint i = 0; i < resources->len; i++)
-        if (!withdraw(cib, resources->pdata[i], from, to, deadline, error))
-            return false;
-    return true;
+    QM_EACH_IN (const char, resource, resources) {
+        g_autoptr(GPtrArray) found = qm__placement_of_cib(cib, resource, from);
+
+        QM_EACH_IN (const qm_constraint, c, found)
+            if (!c->ban && (to == NULL || strcmp(c->node, to) == 0))
+                g_ptr_array_add(ids, g_strdup(c->id));
+    }
+    return qm__cib_remove_all("/cib/configuration/constraints/*", "@id", ids,
+                              deadline, error);
 }
 
 bool

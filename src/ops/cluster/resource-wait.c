@@ -4,21 +4,26 @@
  * Polls the cluster until a change has taken effect.
  */
 #include "config.h"
-#include <poll.h>
 #include <string.h>
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
-#include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
 #include "postponed-stop.h"
 #include "resource-wait.h"
 #include "base/timeouts.h"
 
-#define LOOK_MS 300
-
 /* OCF 1.1 */
 #define OCF_ERR_INSTALLED 5
 #define OCF_NOT_RUNNING   7
+
+static bool
+await_news(int64_t deadline)
+{
+    if (qm__passed(deadline))
+        return false;
+    qm__cluster_await_news(deadline);
+    return true;
+}
 
 /* --- probes -------------------------------------------------------------- */
 
@@ -94,12 +99,10 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
         if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
             !qm__check_expected(cib, sight, &done, error))
             return false;
-    } while (!done && !qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);
+    } while (!done && await_news(deadline));
     if (!done)
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
                     "timed out waiting for all nodes to probe %s", sight->id);
-    else if (sight->node != NULL) /* if this fails, quickmigd does it later */
-        (void) qm__probe_duplicates_remove(qm__op_deadline(ctx), NULL);
     return done;
 }
 
@@ -153,7 +156,7 @@ qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
             return qm__fail(error, QM_ERROR_IO,
                             "%s has failed to start; crm_mon -1rf shows why",
                             id);
-    } while (!qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);
+    } while (await_news(deadline));
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "%s has not %s in time; see crm_mon -1rf", id,
                     start ? "started" : "stopped");

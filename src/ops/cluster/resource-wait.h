@@ -11,7 +11,7 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
 #include "ops/resource/resource-plan.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "pacemaker/model/cib-model.h"
 
 /* What nodes have to see of a resource. */

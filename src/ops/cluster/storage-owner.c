@@ -4,29 +4,29 @@
 #include "pacemaker/cluster.h"
 #include "domain/domxml.h"
 #include "engine/integrity/ownership.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "storage-owner.h"
 
-bool
-qm__check_owner(const qm_op_context *ctx, const char *xml, const char *vault,
-                bool replace, GError **error)
+static bool
+check(const qm_op_context *ctx, qm_claim claim, const GPtrArray *others,
+      GError **error)
 {
-    qm_claim claim = {.vault = vault,
-                      .xml = xml,
-                      .hypervisor = ctx->connect,
-                      .replaces = replace};
-    g_autoptr(GPtrArray) resources = NULL;
+    g_autoptr(GPtrArray) resources = NULL, all = g_ptr_array_new();
     g_autoptr(qm_domxml) dom = NULL;
     g_autofree char *unchecked = NULL;
 
     /* Outside a cluster there is nothing to compare with; the start checks. */
     if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return true;
-    if (!qm__domxml_parse(xml, &dom, error))
+    if (!qm__domxml_parse(claim.xml, &dom, error))
         return false;
     claim.uuid = dom->uuid;
-    if (!qm__ownership_check(&claim, resources, qm__op_deadline(ctx),
-                             &unchecked, error))
+    claim.hypervisor = ctx->connect;
+    g_ptr_array_extend(all, resources, NULL, NULL);
+    QM_EACH_IN (qm_resource, r, others)
+        g_ptr_array_add(all, r);
+    if (!qm__ownership_check(&claim, all, qm__op_deadline(ctx), &unchecked,
+                             error))
         return false;
     if (unchecked != NULL)
         qm__op_warn(ctx,
@@ -34,4 +34,25 @@ qm__check_owner(const qm_op_context *ctx, const char *xml, const char *vault,
                     "readable on this node",
                     dom->name, unchecked);
     return true;
+}
+
+bool
+qm__check_owner(const qm_op_context *ctx, const char *xml, const char *vault,
+                bool replace, GError **error)
+{
+    return check(ctx,
+                 (qm_claim){.vault = vault, .xml = xml, .replaces = replace},
+                 NULL, error);
+}
+
+bool
+qm__check_newcomer(const qm_op_context *ctx, const char *xml, const char *vault,
+                   const qm_newcomers *others, GError **error)
+{
+    if (others == NULL)
+        return qm__check_owner(ctx, xml, vault, false, error);
+    return check(
+        ctx,
+        (qm_claim){.vault = vault, .xml = xml, .trusts_us = others->since_us},
+        others->resources, error);
 }

@@ -13,4 +13,15 @@
 bool qm__check_owner(const qm_op_context *ctx, const char *xml,
                      const char *vault, bool replace, GError **error);
 
+/* VMs that have a vault, and are about to get their resources. */
+typedef struct {
+    GPtrArray *resources; /* qm_resource */
+    int64_t since_us;     /* wall clock: when the first was checked */
+} qm_newcomers;
+
+/* The same for one more of them; @others may be NULL. */
+bool
+qm__check_newcomer(const qm_op_context *ctx, const char *xml, const char *vault,
+                   const qm_newcomers *others, GError **error);
+
 #endif

@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "pacemaker/rest.h"
-#include "engine/action/stop-request.h"
+#include "engine/state/stop-request.h"
 #include "pacemaker/edit/temporary.h"
 #include "resource-wait.h"
 #include "target-role.h"

@@ -10,7 +10,7 @@
 
 bool
 qm__role_start(const qm_op_context *ctx, const char *resource, GError **error);
-/* One CIB update sets the role and @request (engine/action/stop-request.h;
+/* One CIB update sets the role and @request (engine/state/stop-request.h;
  * NULL: none), and ends all temporary settings (pacemaker/edit/temporary.h).
  * The stop still gets those: Pacemaker passes it the parameters of the last
  * start or reload. */

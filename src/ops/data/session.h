@@ -11,7 +11,7 @@
 #include "domain/snapshots.h"
 #include "engine/data/journal.h"
 #include "ops/registry.h"
-#include "ops/vm/local-vm.h"
+#include "ops/remote/local-vm.h"
 #include "virt/vm-data.h"
 
 typedef struct {

@@ -10,11 +10,11 @@
 #include "domain/domxml.h"
 #include "domain/firmware.h"
 #include "engine/data/data-job.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "tools.h"
 #include "vault/vm-disks.h"
 #include "virt/vm-snapshots.h"
-#include "engine/data/idle-copy.h"
+#include "engine/action/idle-copy.h"
 #include "virt/vm-checkpoints.h"
 
 #define SNAPSHOTS_MAX 32

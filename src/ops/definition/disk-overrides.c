@@ -4,7 +4,7 @@
 #include <string.h>
 #include "base/units.h"
 #include "disk-overrides.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "engine/data/image-stamps.h"
 
 /* --- showing ------------------------------------------------------------- */

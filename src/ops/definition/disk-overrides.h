@@ -8,7 +8,7 @@
  * snapshot, block copy or hot-plug.
  */
 #include "ops/op.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "vault/source-note.h"
 
 /* "disk vda is in FILE, on n1 only (a snapshot, since 12:03): the VM cannot

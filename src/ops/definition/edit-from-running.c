@@ -8,10 +8,10 @@
 #include "disk-overrides.h"
 #include "domain/edit/devices.h"
 #include "domain/edit/disk-edit.h"
-#include "engine/fencing/file/file-owners.h"
+#include "engine/access/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-busy.h"
-#include "ops/vm/local-vm.h"
+#include "ops/remote/local-vm.h"
 #include "ops/cluster/storage-owner.h"
 #include "xml-change.h"
 

@@ -10,7 +10,7 @@
 #include "base/uuid-text.h"
 #include "ops/check/definition-check.h"
 #include "disk-overrides.h"
-#include "ops/protect/firmware-transfer.h"
+#include "ops/handover/firmware-transfer.h"
 #include "image/room.h"
 #include "ops/check/preflight.h"
 #include "ops/registry.h"
@@ -19,7 +19,7 @@
 #include "vault/disk-note.h"
 #include "xml-change.h"
 #include "vault/vault-address.h"
-#include "ops/vm/local-vm.h"
+#include "ops/remote/local-vm.h"
 #include "domain/edit/disk-edit.h"
 
 typedef qm_vault_edit_request step;

@@ -10,35 +10,12 @@
 #include <quickmig/lifecycle.h>
 #include "ops/check/definition-check.h"
 #include "domain/sources.h"
-#include "engine/definition/definition-sync.h"
+#include "engine/state/definition-sync.h"
 #include "vault/vault-backend.h"
 #include "vault/vault-name.h"
 #include "xml-change.h"
 #include "engine/definition/copy-edits.h"
 #include "engine/definition/disk-sources.h"
-
-bool
-qm__xml_may_change(const qm_record *record, void *opaque, GError **error)
-{
-    const qm_node *self = opaque;
-
-    if (record->state == QM_STATE_OFF ||
-        (record->state == QM_STATE_RUNNING &&
-         qm_lifecycle_owner(record, self, false) == QM_OWNER_SELF))
-        return true;
-    if (record->state == QM_STATE_RUNNING)
-        return qm__refuse(
-            error,
-            "the VM runs on %s, and can be changed only through that node",
-            record->owner.name);
-    if (record->state == QM_STATE_SAVED)
-        return qm__refuse(
-            error, "the VM is SAVED, and its memory fits only the disks it "
-                   "had: start it first, or discard the saved "
-                   "state with quickmig discard");
-    return qm__refuse(error, "the VM is %s on %s: wait until that has ended",
-                      qm_state_name(record->state), record->owner.name);
-}
 
 /* A restore uses the XML in the saved state, and the vault's only for gates. */
 bool

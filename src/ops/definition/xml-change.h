@@ -6,7 +6,7 @@
 /*
  * Changing the domain XML in a vault.
  */
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "ops/op.h"
 
 typedef enum {
@@ -15,9 +15,7 @@ typedef enum {
     QM_XML_CHECKED = 1 << 2,      /* by qm__definition_check() */
 } qm_xml_flag;
 
-/* A qm_right_fn; @self: qm_node.  REFUSED: the VM is in use elsewhere. */
-bool qm__xml_may_change(const qm_record *record, void *self, GError **error);
-/* The same, but the VM may be SAVED. */
+/* As qm__xml_may_change(), but the VM may be SAVED. */
 bool qm__xml_may_edit(const qm_record *record, void *self, GError **error);
 /* @ret NULL without an error: both copies are damaged, and --xml puts one
  * back. */

@@ -6,7 +6,7 @@
 /*
  * Queries the cluster for the reason why an operation on a VM gets nowhere.
  */
-#include "ops/status/cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 
 /* Why Pacemaker starts nothing at all; NULL: no reason is known. */
 qm_blocker *qm__blocker_query(const qm_op_context *ctx);

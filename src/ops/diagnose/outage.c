@@ -9,69 +9,6 @@
 #include "outage.h"
 #include "pacemaker/rest.h"
 
-/* --- failures ------------------------------------------------------------ */
-
-static void
-free_failure(gpointer data)
-{
-    qm_node_failure *f = data;
-
-    g_free(f->node);
-    g_free(f->action);
-    g_free(f->reason);
-    g_free(f);
-}
-
-static qm_node_failure *
-failure_new(const char *node, const char *action, const char *reason)
-{
-    qm_node_failure *f = g_new0(qm_node_failure, 1);
-
-    f->node = g_strdup(node != NULL ? node : "?");
-    f->action = g_strdup(action != NULL ? action : "an action");
-    f->reason = g_strdup(reason != NULL ? reason : "");
-    return f;
-}
-
-static bool
-has_node(const GPtrArray *failures, const char *node)
-{
-    for (guint i = 0; i < failures->len; i++)
-        if (strcmp(((const qm_node_failure *) failures->pdata[i])->node,
-                   node) == 0)
-            return true;
-    return false;
-}
-
-static bool
-is_failure(const qm_history *h)
-{
-    qm_cause cause = qm__cause_of_record(h->cause);
-
-    return cause == QM_CAUSE_RESTORE_FAILED || cause == QM_CAUSE_BOOT_FAILED;
-}
-
-GPtrArray *
-qm__failures_read(const GArray *entries)
-{
-    GPtrArray *failures = g_ptr_array_new_with_free_func(free_failure);
-
-    for (guint i = entries->len; i-- > 0;) {
-        const qm_history *h = &g_array_index(entries, qm_history, i);
-
-        if (h->to != QM_STATE_OFF && h->to != QM_STATE_SAVED)
-            continue;
-        if (!is_failure(h))
-            break; /* it was stopped */
-        if (has_node(failures, h->node))
-            continue;
-        g_ptr_array_insert(failures, 0,
-                           failure_new(h->node, "start", h->cause));
-        ((qm_node_failure *) failures->pdata[0])->sequence = h->sequence;
-    }
-    return failures;
-}
-
 /* --- Pacemaker ----------------------------------------------------------- */
 
 void
@@ -125,9 +62,9 @@ add_failures(qm_outage *down, const qm_cib *cib)
             if (qm__same(a->resource, down->resource) && a->id != NULL &&
                 strstr(a->id, "_last_failure_") != NULL &&
                 a->rc != 0) /* 0: a probe found it running */
-                g_ptr_array_add(
-                    down->failures,
-                    failure_new(state->name, a->operation, a->exit_reason));
+                g_ptr_array_add(down->failures,
+                                qm__node_failure_new(state->name, a->operation,
+                                                     a->exit_reason));
     g_ptr_array_sort(down->failures, by_node);
 }
 
@@ -138,9 +75,9 @@ add_past(qm_outage *down, const GPtrArray *past)
     QM_EACH_IN (const qm_node_failure, f, past) {
         qm_node_failure *copy;
 
-        if (has_node(down->failures, f->node))
+        if (qm__failures_have_node(down->failures, f->node))
             continue;
-        copy = failure_new(f->node, f->action, f->reason);
+        copy = qm__node_failure_new(f->node, f->action, f->reason);
         copy->past = true;
         g_ptr_array_add(down->failures, copy);
     }
@@ -178,7 +115,7 @@ qm__outage_new(const qm_cib *cib, const qm_status *monitor,
     down->resource = g_strdup(resource);
     down->cannot_fence = lost != NULL && qm__cannot_fence(monitor, lost);
     down->lost = g_steal_pointer(&lost);
-    down->failures = g_ptr_array_new_with_free_func(free_failure);
+    down->failures = g_ptr_array_new_with_free_func(qm__node_failure_free);
     if (n != NULL) {
         add_failures(down, cib);
         down->blocker = find_blocker(down, cib, monitor);

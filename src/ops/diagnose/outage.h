@@ -12,14 +12,7 @@
 #include "blocker.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
-
-typedef struct {
-    char *node;
-    char *action;      /* "start" */
-    char *reason;      /* never NULL */
-    bool past;         /* only the vault remembers it */
-    uint64_t sequence; /* of its history entry */
-} qm_node_failure;
+#include "ops/lookup/node-failures.h"
 
 typedef struct {
     char *resource;      /* NULL: not known */
@@ -31,12 +24,8 @@ typedef struct {
     qm_blocker *blocker; /* what else keeps it down; NULL: nothing known */
 } qm_outage;
 
-/* Each node's last failed start since the VM was stopped or saved, from its
- * history (qm_history, oldest first).  Pure. */
-GPtrArray *qm__failures_read(const GArray *entries);
-
 /* Pure.  NULL: it runs, is being started, or shall not run.  @cib, @monitor
- * NULL: no cluster answers; @past: of the above, may be NULL. */
+ * NULL: no cluster answers; @past: of qm__failures_read(), may be NULL. */
 qm_outage *qm__outage_new(const qm_cib *cib, const qm_status *monitor,
                           const char *resource, const GPtrArray *past);
 /* Gets the whole of reasons that were cut, and tidies them (base/reason.h).

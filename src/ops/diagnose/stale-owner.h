@@ -7,7 +7,7 @@
  * A node that is fenced, or cut off from the vault, cannot record that its
  * guest has ended.  The record says RUNNING until the next start.
  */
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 
 /* True, with a warning, if that is certainly the case for @record. */
 bool qm__warn_if_owner_gone(const qm_op_context *ctx, const qm_vm_ref *ref,

@@ -7,7 +7,7 @@
  * What is wrong with a running VM's health, network, failover and definition,
  * in the words that status, doctor and the Cockpit page share.  Pure.
  */
-#include "ops/status/cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 
 typedef enum {
     QM_PROBLEM_HEALTH,

@@ -7,7 +7,7 @@
  * Where a VM runs after a migration.  Pacemaker and the vault must agree.
  */
 #include "ops/op.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 
 typedef struct {
     char *node;   /* it runs there with no action pending; else NULL */

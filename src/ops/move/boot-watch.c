@@ -8,8 +8,8 @@
 #include "base/cause.h"
 #include "boot-watch.h"
 #include "pacemaker/cib.h"
-#include "ops/status/vm-report.h"
-#include "ops/vault/vault-contents.h"
+#include "ops/lookup/vm-report.h"
+#include "ops/remote/vault-contents.h"
 
 void
 qm__boot_watch_add(qm_boot_watch *w, const qm_op_context *ctx,
@@ -27,6 +27,16 @@ qm__boot_watch_add(qm_boot_watch *w, const qm_op_context *ctx,
             g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     g_hash_table_insert(w->sequences, g_strdup(resource),
                         g_memdup2(&r.sequence, sizeof r.sequence));
+}
+
+void
+qm__boot_watch_add_all(qm_boot_watch *w, const qm_op_context *ctx,
+                       char *const *resources, guint count)
+{
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
+
+    for (guint i = 0; i < count; i++)
+        qm__boot_watch_add(w, ctx, resources[i]);
 }
 
 static void
@@ -91,6 +101,7 @@ bool
 qm__boot_watch_check(const qm_boot_watch *w, const qm_op_context *ctx,
                      GError **error)
 {
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
     g_autoptr(GString) lost = g_string_new(NULL);
     gpointer key, since;
     GHashTableIter i;

@@ -18,6 +18,8 @@ bool qm__moves_by_booting(const qm_op_context *ctx, const char *resource);
 /* Before the move.  A VM whose vault cannot be read is not watched. */
 void qm__boot_watch_add(qm_boot_watch *w, const qm_op_context *ctx,
                         const char *resource);
+void qm__boot_watch_add_all(qm_boot_watch *w, const qm_op_context *ctx,
+                            char *const *resources, guint count);
 /* REFUSED: one was booted since.  That is only a warning for a VM that
  * moves by booting. */
 bool qm__boot_watch_check(const qm_boot_watch *w, const qm_op_context *ctx,

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cancel.h"
-#include "ops/status/migrations.h"
+#include "ops/lookup/migrations.h"
 
 #define TRIES 3 /* queries before concluding that there is no migration */
 

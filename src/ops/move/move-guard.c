@@ -1,19 +1,25 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A move's constraint is added only if the scheduler would then move the VM
- * and interrupt nothing else, and removed only if the VM would then stay.
+ * A move begins only if the scheduler would move the VM and interrupt nothing
+ * else.  Its constraint is removed only if the VM would then stay.
  */
 #include "config.h"
+#include <string.h>
 #include <poll.h>
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/cluster/postponed-stop.h"
 #include "ops/diagnose/explain.h"
 #include "move-guard.h"
-#include "ops/cluster/planning.h"
+#include "ops/plan/planning.h"
 #include "ops/diagnose/share-status.h"
 #include "pacemaker/rest.h"
+#include "move-plan.h"
+#include "ops/definition/disk-overrides.h"
+#include "ops/resource/resource-plan.h"
+#include "ops/lookup/remote-vault.h"
+#include "pacemaker/cib.h"
 
 #define CALL     (20 * QM_S)
 #define MONITOR  (60 * QM_S)
@@ -50,7 +56,7 @@ look_after_monitor(const qm_op_context *ctx, const char *resource,
             qm__op_cancelled(ctx))
             return true;
         qm__placement_clear_look(at);
-        (void) poll(NULL, 0, RETRY_MS); /* a sleep: no descriptors */
+        qm__cluster_await_news(until);
     }
     return false;
 }
@@ -71,11 +77,14 @@ look_after_probe(const qm_op_context *ctx, const char *resource,
     qm__placement_clear_look(at);
     (void) qm__cluster_await_rest_of(resource, qm__deadline_in(PROBE),
                                      &ignored);
+    qm__read_cache_flush();
     return look_after_monitor(ctx, resource, node, at, place, error);
 }
 
-bool
-qm__move_check(qm_mover *v, const char *node, GError **error)
+/* Is there something to move, and is @node up?  Sets the job's resource and
+ * nodes. */
+static bool
+check(qm_mover *v, const char *node, GError **error)
 {
     const char *resource = v->target->resource;
     g_auto(qm_placement) at = {0};
@@ -114,18 +123,45 @@ qm__move_check(qm_mover *v, const char *node, GError **error)
     return true;
 }
 
-bool
-qm__move_choose(qm_mover *v, char **ret_node, GError **error)
+static bool
+identify(qm_mover *v, GError **error)
 {
-    const qm_move_query query = {v->target->resource, v->request->node,
-                                 v->request->only_migrate};
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(qm_source_note) note = NULL;
+    const qm_vault_info *info;
+
+    if (!qm__vm_ref_open(v->ctx, v->target, 0, &vault, error) ||
+        !qm__source_note_read(vault, &note, error))
+        return false;
+    v->deadline = v->began + qm__vault_move_time(v->ctx, vault) * QM_S;
+    info = qm_vault_get_info(vault);
+    if (!qm__disk_overrides_movable(note, info->name, error))
+        return false;
+    memcpy(v->job.uuid, info->uuid, QM_UUID_LEN);
+    g_strlcpy(v->job.name, info->name, sizeof v->job.name);
+    return true;
+}
+
+/* The named node, or the one with most free capacity. */
+static bool
+choose(qm_mover *v, char **ret_node, GError **error)
+{
+    const qm_move_request *request = v->request;
+    const qm_move_query query = {v->target->resource, request->node,
+                                 request->only_migrate};
     g_autoptr(qm_planner) p = NULL;
 
-    return qm__planner_query(v->ctx, true, &p, error) &&
-           qm__plan_best_move(p, &query, ret_node, &v->effects, error) &&
-           (*ret_node != NULL ||
-            qm__refuse(error, "no other node can run %s: see quickmig hosts",
-                       v->request->vm));
+    if (!qm__planner_query(v->ctx, true, &p, error) ||
+        !qm__plan_best_move(p, &query, ret_node, &v->effects, error))
+        return false;
+    if (*ret_node == NULL)
+        return qm__refuse(error, "no other node can run %s: see quickmig hosts",
+                          request->vm);
+    if (g_strcmp0(*ret_node, request->node) != 0 &&
+        qm__effects_count(v->effects, QM_IMPACT_HARMFUL) == 0)
+        qm__mover_notify(v, "%s goes to %s, which has the most free capacity",
+                         request->vm, *ret_node);
+    return true;
 }
 
 static bool
@@ -147,87 +183,123 @@ refusal(const qm_job *job)
                            job->source_name, job->target_name);
 }
 
-bool
-qm__move_approve(qm_mover *v, GError **error)
+static bool
+approve(qm_mover *v, GError **error)
 {
     g_autofree char *what = refusal(&v->job);
-    g_autofree char *harm = NULL;
 
     if (v->effects == NULL &&
         !simulate(v, v->request->only_migrate, &v->effects, error))
         return false;
-    if (qm__effects_can_force(v->effects, v->job.resource))
-        return qm__effects_accept(v->ctx, v->effects, v->request->force, what,
-                                  error);
-    harm = qm__effects_harm(v->effects);
-    return qm__refuse(error, "%s: %s", what, harm);
+    if (!qm__effects_can_force(v->effects, v->job.resource)) {
+        g_autofree char *harm = qm__effects_harm(v->effects);
+
+        v->result->outcome = QM_MOVE_IMPOSSIBLE;
+        return qm__refuse(error, "%s: %s", what, harm);
+    }
+    if (!qm__effects_accept(v->ctx, v->effects, v->request->force, what,
+                            error)) {
+        v->result->outcome = QM_MOVE_HARMFUL;
+        return false;
+    }
+    QM_EACH_IN (qm_effect, e, v->effects)
+        v->tied = v->tied || strcmp(e->resource, v->job.resource) != 0;
+    return true;
 }
 
 bool
-qm__move_add_constraint(const qm_mover *v, GError **error)
+qm__move_find(qm_mover *v, GError **error)
 {
-    g_autoptr(qm_lock) lock = NULL;
-    g_autoptr(GPtrArray) effects = NULL;
-    g_autoptr(GError) why = NULL;
-    g_autofree char *what = refusal(&v->job);
-    bool ok = qm__placement_lock(&lock, &why) &&
-              simulate(v, v->request->only_migrate, &effects, &why) &&
-              qm__effects_recheck(effects, v->effects, what, &why);
+    g_autoptr(qm_remote_vault) away = NULL;
 
-    /* Ctrl-C also kills the scheduler. */
-    if (qm__op_cancelled(v->ctx))
-        return qm__fail(error, QM_ERROR_CANCELLED,
-                        "%s runs on %s: the move was interrupted", v->job.name,
-                        v->job.source_name);
-    if (ok)
-        return qm__placement_move(v->job.resource, v->job.target_name,
-                                  qm__deadline_in(CALL), error);
-    return qm__propagate(error, &why);
+    if (!qm__vm_ref_find_resource(v->ctx, v->request->vm, &v->target, error) ||
+        !qm__storage_resources_of(v->ctx, v->target->resource, &v->carriers,
+                                  error))
+        return false;
+    if (v->carriers->len == 0 && v->target->vault != NULL)
+        away = qm__remote_vault_find(v->ctx, NULL, v->target->vault);
+    if (v->carriers->len > 0 || away != NULL)
+        v->stage = QM_STAGE_BLIND;
+    return true;
 }
 
-/* False if unknown. */
-static bool
-needs_constraint(const qm_op_context *ctx, const char *resource)
+bool
+qm__move_admit(qm_mover *v, bool plain, GError **error)
 {
-    for (unsigned i = 0; i < TRIES; i++) {
+    const qm_move_request *request = v->request;
+    bool fixed = request->node != NULL && (plain || !request->draining);
+    g_autofree char *node = fixed ? g_strdup(request->node) : NULL;
+
+    v->entry = qm__op_register("move", request->vm);
+    v->began = qm__now();
+    if ((!fixed && !choose(v, &node, error)) || !check(v, node, error))
+        return false;
+    g_strlcpy(v->job.name, request->vm, sizeof v->job.name);
+    if (strcmp(v->job.source_name, v->job.target_name) == 0) {
+        *v->result = (qm_move_result){.outcome = QM_MOVE_UNNEEDED,
+                                      .vm = g_strdup(request->vm),
+                                      .node = g_steal_pointer(&node)};
+        return true;
+    }
+    if ((v->stage != QM_STAGE_BLIND && !identify(v, error)) ||
+        !qm__move_plan_require(v->ctx, v->job.resource, v->job.target_name,
+                               request->mode, error) ||
+        (!plain && !approve(v, error)))
+        return false;
+    qm__boot_watch_add(&v->boots, v->ctx, v->job.resource);
+    return true;
+}
+
+bool
+qm__move_recheck(const qm_mover *v, const qm_planner *p, GError **error)
+{
+    const qm_move_query query = {v->job.resource, v->job.target_name,
+                                 v->request->only_migrate};
+    g_autofree char *what = refusal(&v->job);
+    g_autoptr(GPtrArray) effects = NULL;
+
+    return qm__plan_move(p, &query, &effects, error) &&
+           qm__effects_recheck(effects, v->effects, what, error);
+}
+
+GPtrArray *
+qm__moves_to_keep(const qm_op_context *ctx, const GPtrArray *resources,
+                  bool quiet)
+{
+    GPtrArray *kept = g_ptr_array_new();
+
+    for (unsigned i = 0; i < TRIES && resources->len > 0; i++) {
         g_autoptr(qm_planner) p = NULL;
-        bool needed;
 
         if (qm__planner_query(ctx, false, &p, NULL) &&
-            qm__plan_needs_constraint(p, resource, &needed, NULL))
-            return needed;
-        (void) poll(NULL, 0, RETRY_MS); /* a sleep: no descriptors */
-    }
-    return false;
-}
-
-bool
-qm__move_keeps_constraint(const qm_op_context *ctx, const char *resource,
-                          const char *node, bool quiet)
-{
-    bool keeps = needs_constraint(ctx, resource);
-
-    if (keeps && !quiet)
-        qm__op_warn(ctx,
+            qm__plan_release(p, resources, kept, NULL)) {
+            QM_EACH_IN (const char, id, quiet ? NULL : kept)
+                qm__op_warn(
+                    ctx,
                     "%s is kept on %s, which it would leave again by its other "
                     "constraints, until: crm_resource --clear --resource %s",
-                    resource, node, resource);
-    return keeps;
+                    id, qm__simulation_node(p->base, id), id);
+            break;
+        }
+        g_ptr_array_set_size(kept, 0);
+        (void) poll(NULL, 0, RETRY_MS); /* a sleep: no descriptors */
+    }
+    return kept;
 }
 
 void
-qm__move_remove_constraint(const qm_op_context *ctx, const char *resource,
-                           const char *from, const char *to)
+qm__moves_withdraw(const qm_op_context *ctx, const GPtrArray *resources,
+                   const char *to)
 {
-    g_autoptr(GPtrArray) own = g_ptr_array_new();
     g_autoptr(GError) why = NULL;
 
-    g_ptr_array_add(own, (gpointer) resource);
-    if (!qm__withdraw_moves(ctx, own, from, to, qm__deadline_in(CALL), &why))
+    if (qm__withdraw_moves(ctx, resources, "", to, qm__deadline_in(CALL), &why))
+        return;
+    QM_EACH_IN (const char, id, resources)
         qm__op_warn(ctx,
                     "the move's constraint is left (%s): crm_resource --clear "
                     "--resource %s",
-                    why->message, resource);
+                    why->message, id);
 }
 
 bool

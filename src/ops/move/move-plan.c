@@ -194,7 +194,7 @@ qm__op_plan(const qm_op_context *ctx, const char *vm, const char *node,
 
     ret->checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
     g_array_set_clear_func(ret->checks, free_check);
-    if (!qm__move_survey_read(ctx, vm, &ret->survey, error) ||
+    if (!qm__move_survey_read(ctx, vm, true, &ret->survey, error) ||
         !choose(ret, node, error))
         return false;
     asked = ask_for_load(&ret->survey);
@@ -218,7 +218,7 @@ qm__move_plan_require(const qm_op_context *ctx, const char *vm,
     p.checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
     g_array_set_clear_func(p.checks, free_check);
     /* It may be mounted only on a node that has no quickmigd. */
-    if (!qm__move_survey_read(ctx, vm, &p.survey, &unreadable))
+    if (!qm__move_survey_read(ctx, vm, false, &p.survey, &unreadable))
         return true;
     if (p.survey.record.state != QM_STATE_RUNNING)
         return qm__refuse(error,

@@ -6,7 +6,7 @@
 /*
  * What a migration would do, and whether it is possible.
  */
-#include "ops/placement/forecast.h"
+#include "ops/plan/forecast.h"
 
 typedef struct {
     const char *what;

@@ -12,8 +12,8 @@
 #include "ops/diagnose/explain.h"
 #include "move-with-storage.h"
 #include "pacemaker/cib.h"
-#include "ops/remote/remote-vault.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/remote-vault.h"
+#include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 
 /* "fs_web, vg_web" */
@@ -72,23 +72,18 @@ poll_node(const qm_mover *a, char **ret_node, GError **error)
     return true;
 }
 
-/* The constraint stays where the VM would leave again without it. */
 static bool
-move_and_wait(const qm_mover *a, char **ret_node, GError **error)
+move_and_wait(qm_waves *w, qm_mover *a, char **ret_node, GError **error)
 {
+    g_autoptr(GPtrArray) alone = g_ptr_array_new();
     g_autofree char *node = NULL;
-    bool idle, known;
+    bool idle;
 
-    if (!qm__move_add_constraint(a, error))
+    g_ptr_array_add(alone, a);
+    if (!qm__wave_commit(w, alone, error))
         return false;
     idle = qm__await_idle(a->ctx, a->deadline, NULL);
-    known = poll_node(a, &node, error);
-    if (!idle || g_strcmp0(node, a->job.target_name) != 0 ||
-        !qm__move_keeps_constraint(a->ctx, a->target->resource,
-                                   a->job.target_name, a->request->draining))
-        qm__move_remove_constraint(a->ctx, a->target->resource,
-                                   a->job.source_name, a->job.target_name);
-    if (!known)
+    if (!poll_node(a, &node, error))
         return false;
     if (idle) {
         *ret_node = g_steal_pointer(&node);
@@ -145,19 +140,19 @@ set_result(const qm_mover *a, const char *node, qm_move_result *ret,
 }
 
 bool
-qm__move_with_storage(qm_mover *a, const GPtrArray *carriers,
-                      qm_move_result *ret, GError **error)
+qm__move_with_storage(qm_waves *w, qm_mover *a, GError **error)
 {
-    g_autofree char *with = storage_names(carriers);
+    g_autofree char *with = storage_names(a->carriers);
     g_autofree char *node = NULL;
 
     a->began = qm__now();
     if (!confirm(a, error))
         return false;
     a->deadline = qm__deadline_in(time_limit(a) * QM_S);
-    if (carriers->len > 0)
+    if (a->carriers->len > 0)
         qm__op_progress(a->ctx, "%s is saved, moves with %s, and resumes there",
                         a->request->vm, with);
     qm__op_begin_changes(a->ctx);
-    return move_and_wait(a, &node, error) && set_result(a, node, ret, error);
+    return move_and_wait(w, a, &node, error) &&
+           set_result(a, node, a->result, error);
 }

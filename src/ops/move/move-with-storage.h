@@ -7,10 +7,10 @@
  * The move of a VM whose storage Pacemaker moves, too.
  */
 #include "move-guard.h"
+#include "wave.h"
 
-/* Moves the VM with its storage resources @carriers: Pacemaker stops (saves)
+/* Moves the VM with its storage resources: Pacemaker stops (saves)
  * it, moves the storage, and starts (restores) it. */
-bool qm__move_with_storage(qm_mover *a, const GPtrArray *carriers,
-                           qm_move_result *ret, GError **error);
+bool qm__move_with_storage(qm_waves *w, qm_mover *a, GError **error);
 
 #endif

@@ -4,28 +4,10 @@
 #define QM_OPS_MOVE_H
 
 /*
- * Migrates a running VM to another node.
+ * Migrates running VMs to other nodes.
  */
-#include "ops/status/migrations.h"
+#include "ops/lookup/migrations.h"
 #include "ops/op.h"
-
-typedef struct {
-    const char *vm;    /* resource id or VM name */
-    const char *node;  /* NULL: the one with most free capacity */
-    const char *mode;  /* quick, live, direct or auto; NULL: the resource's */
-    bool no_precopy;   /* do not copy memory before calling Pacemaker */
-    bool force;        /* accept harmful effects */
-    bool only_migrate; /* a stop and start of the VM itself is harmful */
-    /* Another node may replace @node, and the caller removes a constraint that
-     * has to stay. */
-    bool draining;
-    /* Each of these may be NULL, and gets @opaque. */
-    bool (*confirm)(void *opaque, const char *node, GError **error);
-    /* Several times a second; once with NULL at the end. */
-    void (*progress)(void *opaque, const qm_migration *m);
-    void (*notice)(void *opaque, const char *text);
-    void *opaque;
-} qm_move_request;
 
 typedef enum {
     QM_MOVE_UNKNOWN,    /* the other fields are not set */
@@ -45,11 +27,55 @@ typedef struct {
     GPtrArray *effects; /* qm_effect, as simulated; may be NULL */
 } qm_move_result;
 
+typedef struct {
+    const char *vm;    /* resource id or VM name */
+    const char *node;  /* NULL: the one with most free capacity */
+    const char *mode;  /* quick, live, direct or auto; NULL: the resource's */
+    bool no_precopy;   /* do not copy memory before calling Pacemaker */
+    bool force;        /* accept harmful effects */
+    bool only_migrate; /* a stop and start of the VM itself is harmful */
+    /* Another node may replace @node, and the caller removes the constraint. */
+    bool draining;
+    /* Each of these may be NULL, and gets @opaque. */
+    bool (*confirm)(void *opaque, const char *node, GError **error);
+    /* Several times a second; once with NULL at the end. */
+    void (*progress)(void *opaque, const qm_migration *m);
+    void (*notice)(void *opaque, const char *text);
+    /* @error NULL: it has arrived. */
+    void (*ended)(void *opaque, const qm_move_result *result,
+                  const GError *error);
+    void *opaque;
+} qm_move_request;
+
 /* Zero @ret before the call: it may be set on failure, too.  Cancelling aborts
  * the migration unless it is committed. */
 bool qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
                  qm_move_result *ret, GError **error);
 void qm__move_result_clear(qm_move_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_move_result, qm__move_result_clear)
+
+/* --- many VMs --- */
+
+typedef struct {
+    unsigned parallel;    /* concurrent migrations; 0: the default */
+    qm_move_request each; /* without a VM, a node and a confirmation */
+} qm_batch_options;
+
+typedef struct {
+    qm_move_request request;
+    qm_move_result result;
+    GError *error; /* NULL: it has arrived */
+} qm_move;
+
+/* GArray of qm_move.  It borrows the strings. */
+GArray *qm__batch_new(void);
+void qm__batch_add(GArray *moves, const qm_move_request *each, const char *vm,
+                   const char *node);
+/* One VM's failure does not affect the others.  After a cancellation no move
+ * begins. */
+void
+qm__op_move_all(const qm_op_context *ctx, GArray *moves, unsigned parallel);
+/* How many VMs have arrived. */
+unsigned qm__batch_moved(const GArray *moves);
 
 #endif

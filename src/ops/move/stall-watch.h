@@ -6,8 +6,8 @@
 /*
  * Finds the file server that keeps a migration from making progress.
  */
-#include "ops/status/migrations.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/migrations.h"
+#include "ops/lookup/vault-access.h"
 
 /* Starts zeroed. */
 typedef struct {

@@ -13,11 +13,12 @@
 #include "pacemaker/drain-record.h"
 #include "pacemaker/quorum.h"
 #include "ops/registry.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/move/boot-watch.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "ops/diagnose/share-status.h"
+#include "pacemaker/rest.h"
 
 #define STANDBY (20 * QM_S)
 #define UNSURE  "%s is in standby, and may NOT be safe to switch off: "
@@ -28,9 +29,8 @@ typedef struct {
     const char *node;
     qm_planner *before; /* the cluster before any change */
     qm_drain_result *result;
-    GPtrArray *vms;  /* qm_vm_report: all VMs */
-    GPtrArray *here; /* those of them that run on the node */
-    qm_batch batch;
+    GPtrArray *vms;   /* qm_vm_report: all VMs */
+    GPtrArray *here;  /* those of them that run on the node */
     int idle_timeout; /* seconds to wait for the cluster to become idle */
     GPtrArray *moved; /* resources that were moved, or that standby moves */
 } drain;
@@ -83,12 +83,6 @@ find_vms(drain *d, const qm_vm_report **ret_unknown, GError **error)
 
 /* --- moving -------------------------------------------------------------- */
 
-static char *
-target_of(const qm_batch *batch, const qm_batch_move *next)
-{
-    return g_strdup(qm__node_plan_find(batch->opaque, next->resource)->to);
-}
-
 /* Standby moves the VMs whose vaults cannot be read.  They are recorded for
  * undrain, too. */
 static void
@@ -96,12 +90,13 @@ add_unknown(const drain *d, GPtrArray *resources)
 {
     g_autoptr(qm_status) state = NULL;
 
-    if (!qm__placement_query(qm__op_deadline(d->ctx), &state, NULL))
-        return; /* then undrain leaves them where they are */
     QM_EACH_IN (const qm_vm_report, vm, d->vms) {
         char *id = vm->target->resource;
 
+        /* Without an answer, undrain leaves it where it is. */
         if (!is_unknown(vm) ||
+            (state == NULL &&
+             !qm__placement_query(qm__op_deadline(d->ctx), &state, NULL)) ||
             qm__resource_location(state, id, d->node) != QM_IS_THERE)
             continue;
         g_ptr_array_add(resources, id);
@@ -114,9 +109,12 @@ static bool
 move_all(drain *d, GError **error)
 {
     g_autoptr(GPtrArray) resources = g_ptr_array_new();
+    g_autoptr(GArray) batch = qm__batch_new();
+    qm_move_request each = d->request->batch.each;
     g_autoptr(qm_cib) cib = NULL;
     bool done;
 
+    each.draining = true;
     if (!qm__cib_load(qm__op_deadline(d->ctx), &cib, error))
         return false;
     QM_EACH_IN (const qm_vm_report, vm, d->here) {
@@ -125,18 +123,20 @@ move_all(drain *d, GError **error)
 
         g_ptr_array_add(resources, (gpointer) id);
         if (m != NULL && m->alone)
-            qm__batch_add(&d->batch, id, NULL);
+            qm__batch_add(batch, &each, id, m->to);
         else
             g_ptr_array_add(d->moved, g_strdup(id));
     }
     add_unknown(d, resources);
     if (!qm__drain_record_write(cib, d->node, resources, false, error))
         return false;
-    done = qm__batch_run(&d->batch);
-    QM_EACH_ITEM (const qm_batch_move, t, d->batch.moves)
-        if (t->moved)
-            g_ptr_array_add(d->moved, g_strdup(t->resource));
-    if (done && d->batch.failed == 0)
+    qm__op_begin_changes(d->ctx);
+    qm__op_move_all(d->ctx, batch, d->request->batch.parallel);
+    done = !qm__op_cancelled(d->ctx);
+    QM_EACH_ITEM (const qm_move, m, batch)
+        if (m->error == NULL)
+            g_ptr_array_add(d->moved, g_strdup(m->request.vm));
+    if (done && qm__batch_moved(batch) == batch->len)
         return true;
     return qm__fail(error, done ? QM_ERROR_REFUSED : QM_ERROR_CANCELLED,
                     "%s is not drained: %s; it is not in standby", d->node,
@@ -182,7 +182,7 @@ plan(drain *d, GError **error)
         !qm__plan_drain(d->before, d->node, movable, NULL, &r->plan, error))
         return false;
     r->refused = !qm__effects_accept(d->ctx, r->plan.effects,
-                                     d->request->batch.force, what, error);
+                                     d->request->batch.each.force, what, error);
     return !r->refused;
 }
 
@@ -345,7 +345,11 @@ static bool
 enter_standby(drain *d, const qm_vm_report **ret_unknown, GError **error)
 {
     bool closed = close_node(d, error);
-    bool idle =
+    bool idle;
+
+    if (closed)
+        qm__cluster_await_news(INT64_MAX);
+    idle =
         closed &&
         qm__await_idle(d->ctx, qm__deadline_in(d->idle_timeout * QM_S), error);
 
@@ -360,12 +364,14 @@ enter_standby(drain *d, const qm_vm_report **ret_unknown, GError **error)
 static bool
 empty(drain *d, GError **error)
 {
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
     g_auto(qm_boot_watch) boots = {0};
     const qm_vm_report *unknown;
 
     if (!find_vms(d, &unknown, error) || !check_vaults(d, error) ||
         !plan(d, error))
         return false;
+    g_clear_pointer(&cache, qm__read_cache_end);
     if (d->request->dry_run)
         return true;
     if (!confirm(d, error))
@@ -381,8 +387,8 @@ empty(drain *d, GError **error)
         remove_constraints(d);
         return false;
     }
-    for (guint i = 0; i < d->moved->len; i++)
-        qm__boot_watch_add(&boots, d->ctx, d->moved->pdata[i]);
+    qm__boot_watch_add_all(&boots, d->ctx, (char **) d->moved->pdata,
+                           d->moved->len);
     if (!enter_standby(d, &unknown, error))
         return false;
     if (d->here->len > 0 || unknown != NULL)
@@ -406,22 +412,17 @@ bool
 qm__op_drain(const qm_op_context *ctx, const qm_drain_request *request,
              qm_drain_result *ret, GError **error)
 {
-    g_autoptr(qm_op_entry) entry = NULL;
+    g_autoptr(qm_op_entry) entry =
+        request->dry_run ? NULL : qm__op_register("drain", request->node);
     drain d = {.ctx = ctx,
                .request = request,
                .node = request->node,
                .result = ret,
                .here = g_ptr_array_new(),
                .moved = g_ptr_array_new_with_free_func(g_free)};
-    bool ok = qm__batch_init(&d.batch, ctx, &request->batch, true, error);
+    bool ok = qm__require_node(ctx, d.node, error) && empty(&d, error);
 
-    d.batch.choose = target_of;
-    d.batch.opaque = &ret->plan;
-    if (!request->dry_run) /* the launcher must not inherit it */
-        entry = qm__op_register("drain", d.node);
-    ok = ok && qm__require_node(ctx, d.node, error) && empty(&d, error);
     qm__planner_free(d.before);
-    qm__batch_clear(&d.batch);
     g_ptr_array_unref(d.here);
     g_ptr_array_unref(d.moved);
     g_clear_pointer(&d.vms, g_ptr_array_unref);

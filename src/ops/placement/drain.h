@@ -4,11 +4,10 @@
 #define QM_OPS_DRAIN_H
 
 /*
- * Empties a node for maintenance, and brings its VMs back.  Both operations
- * fork: see qm__batch_init().
+ * Empties a node for maintenance, and brings its VMs back.
  */
-#include "ops/move/move-batch.h"
-#include "ops/cluster/planning.h"
+#include "ops/move/move.h"
+#include "ops/plan/planning.h"
 
 typedef struct {
     const char *node;

@@ -5,7 +5,7 @@
  * has approved.
  */
 #include "config.h"
-#include "ops/cluster/planning.h"
+#include "ops/plan/planning.h"
 #include "rebalance.h"
 #include "ops/registry.h"
 
@@ -42,16 +42,22 @@ make_plan(const qm_op_context *ctx, bool force, qm_balance_result *b,
 }
 
 static bool
-move_all(qm_balance_result *b, GError **error)
+move_all(const qm_op_context *ctx, qm_batch_options options,
+         qm_balance_result *b, GError **error)
 {
+    unsigned failed;
+
+    options.each.only_migrate = true;
     QM_EACH_ITEM (const qm_shift, s, b->plan->shifts)
-        qm__batch_add(&b->batch, qm__balance_resource(b, s->user),
+        qm__batch_add(b->moves, &options.each, qm__balance_resource(b, s->user),
                       qm__balance_node(b, s->to));
-    if (!qm__batch_run(&b->batch))
+    qm__op_begin_changes(ctx);
+    qm__op_move_all(ctx, b->moves, options.parallel);
+    if (qm__op_cancelled(ctx))
         return qm__fail(error, QM_ERROR_CANCELLED, "interrupted");
-    return b->batch.failed == 0 ||
-           qm__refuse(error, "%u of %u VMs could not be moved", b->batch.failed,
-                      b->batch.moves->len);
+    failed = b->moves->len - qm__batch_moved(b->moves);
+    return failed == 0 || qm__refuse(error, "%u of %u VMs could not be moved",
+                                     failed, b->moves->len);
 }
 
 bool
@@ -59,11 +65,9 @@ qm__op_balance(const qm_op_context *ctx, const qm_balance_request *request,
                qm_balance_result *ret, GError **error)
 {
     g_autoptr(qm_op_entry) entry = NULL;
-    qm_batch_options options = request->batch;
 
-    options.only_migrate = true;
-    if (!qm__batch_init(&ret->batch, ctx, &options, false, error) ||
-        !make_plan(ctx, options.force, ret, error))
+    ret->moves = qm__batch_new();
+    if (!make_plan(ctx, request->batch.each.force, ret, error))
         return false;
     if (request->dry_run || ret->plan->shifts->len == 0)
         return true;
@@ -71,13 +75,13 @@ qm__op_balance(const qm_op_context *ctx, const qm_balance_request *request,
         return false;
     entry = qm__op_register("balance", NULL);
     ret->begun = true;
-    return move_all(ret, error);
+    return move_all(ctx, request->batch, ret, error);
 }
 
 void
 qm__balance_result_clear(qm_balance_result *result)
 {
-    qm__batch_clear(&result->batch);
+    g_clear_pointer(&result->moves, g_array_unref);
     g_clear_pointer(&result->effects, g_ptr_array_unref);
     g_clear_pointer(&result->plan, qm__balance_free);
     g_clear_pointer(&result->spread, qm__spread_free);

@@ -4,10 +4,9 @@
 #define QM_OPS_REBALANCE_H
 
 /*
- * Migrates VMs to even out the load of the nodes.  It forks: see
- * qm__batch_init().
+ * Migrates VMs to even out the load of the nodes.
  */
-#include "ops/move/move-batch.h"
+#include "ops/move/move.h"
 #include "rating/balance.h"
 
 typedef struct {
@@ -15,7 +14,7 @@ typedef struct {
     qm_balance *plan;
     GPtrArray *effects; /* qm_effect: of the plan */
     bool begun;         /* the plan was accepted */
-    qm_batch batch;     /* then: one move for each of its shifts */
+    GArray *moves;      /* then: a qm_move for each of its shifts */
 } qm_balance_result;
 
 typedef struct {

@@ -15,7 +15,7 @@
 #include "pacemaker/drain-record.h"
 #include "pacemaker/rest.h"
 #include "ops/registry.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/move/boot-watch.h"
 
@@ -33,7 +33,6 @@ typedef struct {
     const GPtrArray *accepted; /* the effects that were planned */
     GStrv recorded;            /* resources that the drain recorded */
     GPtrArray *stayed;         /* those that did not return */
-    qm_batch batch;
     unsigned moved;
     bool up; /* the node can run VMs, or was not checked */
 } undrain;
@@ -76,6 +75,7 @@ move_together(const undrain *u, GStrv vms)
     g_autoptr(qm_planner) p = NULL;
     g_auto(qm_node_plan) plan = {0};
     g_autoptr(GError) why = NULL;
+    g_autoptr(GPtrArray) pinned = g_ptr_array_new(), kept = NULL;
     uint64_t memory = 0;
     bool idle = false;
 
@@ -91,11 +91,12 @@ move_together(const undrain *u, GStrv vms)
     if (!idle)
         qm__op_warn(u->ctx, "%s", why->message);
     QM_EACH_ITEM (const qm_planned_move, m, plan.moves)
-        if (m->pinned && (!idle || !qm__move_keeps_constraint(
-                                       u->ctx, m->resource, u->node, false)))
-            qm__move_remove_constraint(
-                u->ctx, m->resource, qm__simulation_node(p->base, m->resource),
-                u->node);
+        if (m->pinned)
+            g_ptr_array_add(pinned, m->resource);
+    kept = idle ? qm__moves_to_keep(u->ctx, pinned, false) : NULL;
+    QM_EACH_IN (char, id, kept)
+        g_ptr_array_remove(pinned, id);
+    qm__moves_withdraw(u->ctx, pinned, u->node);
 }
 
 /* False: cancelled. */
@@ -103,6 +104,7 @@ static bool
 move_all(undrain *u, const qm_node_plan *plan, const qm_status *state)
 {
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_autoptr(GArray) batch = qm__batch_new();
     g_auto(GStrv) together = NULL;
 
     for (char **id = u->recorded; *id != NULL; id++) {
@@ -113,10 +115,12 @@ move_all(undrain *u, const qm_node_plan *plan, const qm_status *state)
         if (m != NULL && m->pinned)
             g_strv_builder_add(builder, *id);
         else
-            qm__batch_add(&u->batch, *id, u->node);
+            qm__batch_add(batch, &u->request->batch.each, *id, u->node);
     }
     together = g_strv_builder_end(builder);
-    if (qm__batch_run(&u->batch) && together[0] != NULL)
+    qm__op_begin_changes(u->ctx);
+    qm__op_move_all(u->ctx, batch, u->request->batch.parallel);
+    if (!qm__op_cancelled(u->ctx) && together[0] != NULL)
         move_together(u, together);
     return !qm__op_cancelled(u->ctx);
 }
@@ -198,8 +202,9 @@ plan(undrain *u, qm_undrain_result *ret, GError **error)
                           error))
         return false;
     u->accepted = ret->plan.effects;
-    ret->refused = !qm__effects_accept(
-        u->ctx, ret->plan.effects, u->request->batch.force, u->refusal, error);
+    ret->refused =
+        !qm__effects_accept(u->ctx, ret->plan.effects,
+                            u->request->batch.each.force, u->refusal, error);
     return !ret->refused;
 }
 
@@ -210,8 +215,8 @@ carry_out(undrain *u, qm_undrain_result *ret, GError **error)
 
     if (!qm__effects_confirm(u->ctx, ret->plan.effects, error))
         return false;
-    for (char **id = u->recorded; *id != NULL; id++)
-        qm__boot_watch_add(&boots, u->ctx, *id);
+    qm__boot_watch_add_all(&boots, u->ctx, u->recorded,
+                           g_strv_length(u->recorded));
     if (!qm__node_set_standby(u->node, false, error) ||
         !(u->recorded[0] != NULL ? bring_back(u, &ret->plan, error)
                                  : record(u, error)))
@@ -229,7 +234,8 @@ bool
 qm__op_undrain(const qm_op_context *ctx, const qm_drain_request *request,
                qm_undrain_result *ret, GError **error)
 {
-    g_autoptr(qm_op_entry) entry = NULL;
+    g_autoptr(qm_op_entry) entry =
+        request->dry_run ? NULL : qm__op_register("undrain", request->node);
     undrain u = {.ctx = ctx,
                  .request = request,
                  .node = request->node,
@@ -237,13 +243,9 @@ qm__op_undrain(const qm_op_context *ctx, const qm_drain_request *request,
                      g_strdup_printf("%s is not undrained", request->node),
                  .stayed = g_ptr_array_new(),
                  .up = true};
-    bool ok = qm__batch_init(&u.batch, ctx, &request->batch, false, error);
+    bool ok = qm__require_node(ctx, u.node, error) && plan(&u, ret, error) &&
+              (request->dry_run || carry_out(&u, ret, error));
 
-    if (!request->dry_run)
-        entry = qm__op_register("undrain", u.node);
-    ok = ok && qm__require_node(ctx, u.node, error) && plan(&u, ret, error) &&
-         (request->dry_run || carry_out(&u, ret, error));
-    qm__batch_clear(&u.batch);
     g_ptr_array_unref(u.stayed);
     g_strfreev(u.recorded);
     qm__planner_free(u.before);

@@ -8,10 +8,10 @@
 #include "config.h"
 #include <unistd.h>
 #include "base/key-file.h"
-#include "handover.h"
+#include "ops/handover/handover.h"
 #include "interrupted.h"
-#include "ops/vault/vault-access.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vault-access.h"
+#include "ops/lookup/vm-report.h"
 #include "ops/cluster/resource-wait.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <quickmig/vault.h>
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "base/url.h"
 #include "previous-params.h"
 

@@ -8,11 +8,11 @@
 #include "base/each.h"
 #include "base/timeouts.h"
 #include "base/units.h"
-#include "firmware-transfer.h"
+#include "ops/handover/firmware-transfer.h"
 #include "virt/vm-define.h"
 #include "pacemaker/cib.h"
 #include "protect-anywhere.h"
-#include "ops/remote/remote-vault.h"
+#include "ops/lookup/remote-vault.h"
 
 static void add(GPtrArray *steps, const char *format, ...) G_GNUC_PRINTF(2, 3);
 

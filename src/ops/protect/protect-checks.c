@@ -271,7 +271,7 @@ check_storage(protection *p, GError **error)
 
     if (!check_vault(p, error) ||
         (p->pool != NULL && !qm_url_parse(p->pool->address, &pool, error)) ||
-        !qm__check_owner(p->ctx, p->xml, p->url->text, false, error) ||
+        !qm__check_newcomer(p->ctx, p->xml, p->url->text, p->others, error) ||
         !qm__preflight_size(p->ctx, p->request->preflight | p->size_flags,
                             p->dom, pool != NULL ? pool : p->url, &warning,
                             error))

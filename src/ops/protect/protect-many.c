@@ -1,16 +1,37 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Each VM goes through the whole of protect.c, so an interrupted run leaves at
- * most one VM halfway.
+ * The VMs are prepared one by one, and get their resources in waves.  A wave is
+ * short, because its VMs are halfway until it ends.
  */
 #include "config.h"
 #include <string.h>
-#include "ops/check/discover.h"
+#include "ops/plan/discover.h"
 #include "engine/action/adopt.h"
 #include "engine/local.h"
 #include "pacemaker/cib.h"
 #include "protect-many.h"
+#include "ops/tally.h"
+#include "virt/vm-define.h"
+
+#define WAVE_VMS  32
+#define WAVE_TIME (30 * QM_S)
+
+/* A VM of the current wave. */
+typedef struct {
+    qm_protect_result state; /* must be first */
+    qm_protect_request request;
+    qm_protect_item *item;
+    qm_resource resource;
+} member;
+
+typedef struct {
+    const qm_op_context *ctx;
+    GPtrArray *wave; /* member */
+    qm_newcomers newcomers;
+    qm_read_cache *cache; /* NULL: the wave has not begun */
+    int64_t until;
+} batch;
 
 static void
 free_item(gpointer data)
@@ -38,35 +59,117 @@ add_item(GPtrArray *items, const char *vm, qm_protect_outcome outcome,
 }
 
 static void
-protect_one(const qm_op_context *ctx, const qm_protect_request *request,
-            GPtrArray *items)
+end_member(gpointer data)
 {
-    g_auto(qm_protect_result) result = {0};
-    g_autoptr(GError) why = NULL;
-    qm_protect_item *item;
+    g_autofree member *m = data;
+    const qm_protect_result *p = &m->state;
 
-    if (!request->dry_run)
-        qm__op_progress(ctx, "Protecting %s", request->vm);
-    if (!qm__op_protect(ctx, request, &result, &why)) {
-        bool unsuitable = !request->recover && !result.checked &&
-                          g_error_matches(why, QM_ERROR, QM_ERROR_REFUSED);
+    if (p->error != NULL) {
+        bool unsuitable = !m->request.recover && !p->checked &&
+                          g_error_matches(p->error, QM_ERROR, QM_ERROR_REFUSED);
 
-        add_item(items, request->vm,
-                 unsuitable ? QM_OUTCOME_SKIPPED : QM_OUTCOME_FAILED,
-                 why->message);
-        return;
+        m->item->outcome = unsuitable ? QM_OUTCOME_SKIPPED : QM_OUTCOME_FAILED;
+        m->item->reason = g_strdup(p->error->message);
+    } else {
+        m->item->vault = g_strdup(p->url->text);
+        m->item->node = g_strdup(p->node);
+        m->item->handover = p->handover;
     }
-    item = add_item(items, request->vm, QM_OUTCOME_PROTECTED, NULL);
-    item->vault = g_strdup(result.url->text);
-    item->node = g_strdup(result.node);
-    item->handover = result.handover;
+    qm__protect_result_clear(&m->state);
+}
+
+static void
+end_wave(batch *b)
+{
+    g_clear_pointer(&b->cache, qm__read_cache_end);
+    qm__protect_commit(b->wave);
+    g_ptr_array_set_size(b->newcomers.resources, 0);
+    g_ptr_array_set_size(b->wave, 0);
+}
+
+static void
+plan(batch *b, member *m)
+{
+    if (b->cache == NULL) {
+        b->cache = qm__read_cache_begin();
+        b->until = qm__deadline_in(WAVE_TIME);
+        b->newcomers.since_us = g_get_real_time();
+    }
+    m->state = (qm_protect_result){.others = &b->newcomers};
+    qm__protect_plan(b->ctx, &m->request, &m->state);
+}
+
+/* Different names may give the same ID, and a save or shutdown takes long. */
+static bool
+needs_new_wave(const batch *b, const qm_protect_result *p)
+{
+    if (!p->checked)
+        return false;
+    QM_EACH_IN (const qm_resource, r, b->newcomers.resources)
+        if (qm__same(r->id, p->plan->id) ||
+            ((p->defined & QM_DEFINED_ACTIVE) && !p->handover.in_place))
+            return true;
+    return false;
+}
+
+static void
+add_member(batch *b, member *m)
+{
+    qm_protect_result *p = &m->state;
+
+    if (!m->request.dry_run) {
+        qm__op_begin_changes(b->ctx);
+        qm__op_progress(b->ctx, "Protecting %s", m->request.vm);
+    }
+    plan(b, m);
+    if (needs_new_wave(b, p)) {
+        qm__protect_result_clear(p);
+        end_wave(b);
+        plan(b, m);
+    }
+    qm__protect_prepare(p);
+    g_ptr_array_add(b->wave, m);
+    if (p->staged && p->error == NULL) {
+        m->resource = (qm_resource){.id = p->plan->id,
+                                    .vault = p->plan->vault,
+                                    .params = qm__config_params(NULL)};
+        g_ptr_array_add(b->newcomers.resources, &m->resource);
+    }
+    if (b->wave->len == WAVE_VMS || qm__passed(b->until))
+        end_wave(b);
+}
+
+/* @requests: qm_protect_request.  An interrupt still completes the wave. */
+static void
+protect_each(const qm_op_context *ctx, const GArray *requests, GPtrArray *items)
+{
+    g_autoptr(GPtrArray) wave = g_ptr_array_new_with_free_func(end_member);
+    g_autoptr(GPtrArray) resources = g_ptr_array_new();
+    batch b = {.ctx = ctx, .wave = wave, .newcomers.resources = resources};
+    qm_tally tally = qm__tally_new(requests->len);
+    unsigned done = 0;
+
+    QM_EACH_ITEM (const qm_protect_request, request, requests) {
+        member *m;
+
+        if (qm__op_cancelled(ctx)) {
+            add_item(items, request->vm, QM_OUTCOME_FAILED, "interrupted");
+            continue;
+        }
+        m = g_new0(member, 1);
+        m->request = *request;
+        m->item = add_item(items, request->vm, QM_OUTCOME_PROTECTED, NULL);
+        add_member(&b, m);
+        qm__tally_show(&tally, ctx, ++done);
+    }
+    end_wave(&b);
 }
 
 static bool
-is_listed(const GPtrArray *items, const char *vm)
+is_listed(const GArray *requests, const char *vm)
 {
-    QM_EACH_IN (const qm_protect_item, item, items)
-        if (strcmp(item->vm, vm) == 0)
+    QM_EACH_ITEM (const qm_protect_request, request, requests)
+        if (strcmp(request->vm, vm) == 0)
             return true;
     return false;
 }
@@ -89,8 +192,8 @@ list_orphans(const GPtrArray *pools, const char *only)
 
 /* libvirt may not have these any more. */
 static void
-resume_interrupted(const qm_op_context *ctx, const qm_protect_request *request,
-                   const GPtrArray *pools, GPtrArray *items)
+add_interrupted(const qm_protect_request *request, const GPtrArray *pools,
+                GArray *requests)
 {
     g_autoptr(GPtrArray) orphans = list_orphans(pools, request->pool);
 
@@ -98,8 +201,9 @@ resume_interrupted(const qm_op_context *ctx, const qm_protect_request *request,
         qm_protect_request one = *request;
 
         one.vm = vault->info.name;
-        if (qm__adopt_image(vault->info.uuid) != 0 && !is_listed(items, one.vm))
-            protect_one(ctx, &one, items);
+        if (qm__adopt_image(vault->info.uuid) != 0 &&
+            !is_listed(requests, one.vm))
+            g_array_append_val(requests, one);
     }
 }
 
@@ -117,8 +221,8 @@ is_managed(const qm_discovery *d, const qm_discovered_vm *vm)
 }
 
 static void
-protect_domains(const qm_op_context *ctx, const qm_protect_request *request,
-                const qm_discovery *d, GPtrArray *items)
+add_domains(const qm_protect_request *request, const qm_discovery *d,
+            GArray *requests)
 {
     const qm_hypervisor *host = d->hypervisors->pdata[0];
 
@@ -128,11 +232,11 @@ protect_domains(const qm_op_context *ctx, const qm_protect_request *request,
 
         qm__discovery_vm(d, host, domain, &vm);
         qm__hardware_free(vm.hardware);
-        if (is_managed(d, &vm) || is_listed(items, domain->name))
+        if (is_managed(d, &vm) || is_listed(requests, domain->name))
             continue;
         one.vm = domain->name;
         one.stopped |= !domain->active;
-        protect_one(ctx, &one, items);
+        g_array_append_val(requests, one);
     }
 }
 
@@ -141,6 +245,9 @@ qm__op_protect_all(const qm_op_context *ctx, const qm_protect_request *request,
                    GPtrArray **ret, GError **error)
 {
     g_autoptr(GPtrArray) pools = NULL, reports = NULL;
+    g_autoptr(GArray) requests =
+        g_array_new(FALSE, FALSE, sizeof(qm_protect_request));
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
     char *this_host[] = {NULL};
     const GError *why;
     qm_discovery d;
@@ -158,8 +265,9 @@ qm__op_protect_all(const qm_op_context *ctx, const qm_protect_request *request,
         g_propagate_error(error, g_error_copy(why));
     } else {
         *ret = g_ptr_array_new_with_free_func(free_item);
-        resume_interrupted(ctx, request, reports, *ret);
-        protect_domains(ctx, request, &d, *ret);
+        add_interrupted(request, reports, requests);
+        add_domains(request, &d, requests);
+        protect_each(ctx, requests, *ret);
     }
     qm__discovery_clear(&d);
     return why == NULL;
@@ -192,8 +300,7 @@ why_not(const qm_vm_report *vault, const GPtrArray *orphans,
 }
 
 static void
-recover_one(const qm_op_context *ctx, const qm_vm_report *vault, bool dry_run,
-            GPtrArray *items)
+add_recovery(const qm_vm_report *vault, bool dry_run, GArray *requests)
 {
     const qm_protect_request request = {.vm = vault->info.name,
                                         .vault = vault->target->vault,
@@ -202,7 +309,7 @@ recover_one(const qm_op_context *ctx, const qm_vm_report *vault, bool dry_run,
                                         .recover = true,
                                         .dry_run = dry_run};
 
-    protect_one(ctx, &request, items);
+    g_array_append_val(requests, request);
 }
 
 static void
@@ -227,6 +334,8 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
     g_autoptr(GPtrArray) pools = NULL, reports = NULL, vms = NULL;
     g_autoptr(GPtrArray) all = NULL, chosen = NULL;
     g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(GArray) requests =
+        g_array_new(FALSE, FALSE, sizeof(qm_protect_request));
 
     if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
@@ -249,8 +358,9 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
             add_item(*ret, vault->info.name, QM_OUTCOME_SKIPPED, reason)
                 ->vault = g_strdup(vault->target->vault);
         else
-            recover_one(ctx, vault, dry_run, *ret);
+            add_recovery(vault, dry_run, requests);
     }
+    protect_each(ctx, requests, *ret);
     QM_EACH_IN (const qm_pool_report, report, reports)
         if (pool == NULL || strcmp(pool, report->name) == 0)
             report_unreadable(report, *ret);

@@ -4,7 +4,7 @@
 #define QM_OPS_PROTECT_MANY_H
 
 /*
- * Protects several VMs, one after the other.  One that fails does not keep the
+ * Protects several VMs.  One that fails does not keep the
  * others from being protected.
  */
 #include "protect.h"

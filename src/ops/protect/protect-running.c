@@ -14,12 +14,12 @@
 #include "pacemaker/placement.h"
 #include "ops/check/preflight.h"
 #include "engine/action/adopt.h"
-#include "firmware-transfer.h"
-#include "handover.h"
+#include "ops/handover/firmware-transfer.h"
+#include "ops/handover/handover.h"
 #include "ops/cluster/resource-wait.h"
 #include "protect-running.h"
-#include "snapshot-transfer.h"
-#include "ops/status/vm-report.h"
+#include "ops/handover/snapshot-transfer.h"
+#include "ops/lookup/vm-report.h"
 
 typedef qm_protect_result protection;
 
@@ -270,9 +270,8 @@ hand_in_firmware(const protection *p, GError **error)
     return qm__firmware_import(p->ctx, p->plan->vault, p->dom, p->xml, error);
 }
 
-/* Where Pacemaker has to find it. */
-static const char *
-place(const protection *p)
+const char *
+qm__protect_place(const protection *p)
 {
     return p->live && !p->request->stopped ? p->self.name : NULL;
 }
@@ -290,11 +289,10 @@ qm__protect_fail_unmanaged(const char *id, GError **error)
 }
 
 static bool
-release(const char *id, bool maintenance, GError **error)
+release(const char *id, GError **error)
 {
     QM_CRASH_POINT("resource-probed");
-    if (!(maintenance ? qm__resource_release(id, error)
-                      : qm__resource_unset(id, "is-managed", error)))
+    if (!qm__resource_release(id, error))
         return false;
     QM_CRASH_POINT("resource-managed");
     return true;
@@ -314,27 +312,21 @@ has_arrived(const protection *p, GError **why)
     return true;
 }
 
-/* Pacemaker must not act before all nodes have probed it. */
-static bool
-make_resource(protection *p, GError **error)
+bool
+qm__protect_roll_back(protection *p, GError *why, GError **error)
 {
-    const char *id = p->plan->id;
-    const qm_expected_probe sight = {
-        .id = id, .provider = "quickmig", .node = place(p)};
-    g_autofree char *xml = qm__vm_config_xml(p->plan, true);
-    GError *why = NULL;
-    qm_handover_state guest;
-
-    if (!take_guest(p, &guest, error))
-        return false;
-    if (!qm__cib_apply(xml, &why) && !has_arrived(p, &why))
-        return undo(p, &guest, why, error);
-    QM_CRASH_POINT("resource-created");
-    qm__adopt_forget(p->dom->uuid);
-    return (qm__await_expected(p->ctx, &sight, qm__op_move_deadline(p->ctx),
-                               error) &&
-            release(id, false, error)) ||
-           qm__protect_fail_unmanaged(id, error);
+    if (has_arrived(p, &why))
+        return true;
+    if (p->live)
+        return undo(p, &p->guest, why, error);
+    if (!(p->defined & QM_DEFINED_PERSISTENT))
+        qm__op_warn(p->ctx,
+                    "%s was not defined persistently: virsh create it from "
+                    "quickmig vault show %s --xml",
+                    p->dom->name, p->url->text);
+    else
+        define_again(p);
+    return qm__propagate(error, &why);
 }
 
 static bool
@@ -377,9 +369,9 @@ convert_resource(protection *p, GError **error)
     }
     QM_CRASH_POINT("resource-replaced");
     qm__adopt_forget(p->dom->uuid);
-    return (qm__reprobe(p->ctx, id, "quickmig", place(p),
+    return (qm__reprobe(p->ctx, id, "quickmig", qm__protect_place(p),
                         qm__op_move_deadline(p->ctx), error) &&
-            release(id, true, error)) ||
+            release(id, error)) ||
            qm__protect_fail_unmanaged(id, error);
 }
 
@@ -390,7 +382,7 @@ qm__protect_guest(protection *p, GError **error)
     if (!check_not_booted(p, error))
         return false;
     return p->before != NULL ? convert_resource(p, error)
-                             : make_resource(p, error);
+                             : take_guest(p, &p->guest, error);
 }
 
 /* --- finishing an interrupted protect ------------------------------------ */

@@ -7,7 +7,7 @@
  * Protects a running guest.  Its resource is created or changed once the guest
  * is quickmig's.  Repeating the command finishes an interrupted run.
  */
-#include "handover.h"
+#include "ops/handover/handover.h"
 #include "protect.h"
 #include "virt/vm-define.h"
 
@@ -22,9 +22,14 @@ bool qm__protect_was_interrupted(const qm_record *record, const uint8_t *uuid);
 char *qm__protect_find_xml(const qm_op_context *ctx, const qm_vd *before,
                            const char *vault, const char *name);
 
-/* Requires a prepared vault.  Afterwards Pacemaker manages the resource.  An
- * error names the guest's state. */
+/* Requires a prepared vault.  It converts a VirtualDomain resource, but creates
+ * no new one.  An error names the guest's state. */
 bool qm__protect_guest(qm_protect_result *p, GError **error);
+/* Where Pacemaker has to find it; NULL: nowhere. */
+const char *qm__protect_place(const qm_protect_result *p);
+/* Creating its resource has failed with @why, which it takes: returns the VM to
+ * libvirt.  True: only the reply was lost. */
+bool qm__protect_roll_back(qm_protect_result *p, GError *why, GError **error);
 
 /* Removes libvirt's definition, if any, but keeps the file that @before (may be
  * NULL) starts the VM from. */

@@ -8,23 +8,21 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/move/arrival.h"
 #include "ops/check/attached-disks.h"
-#include "firmware-transfer.h"
-#include "handover.h"
+#include "ops/handover/firmware-transfer.h"
+#include "ops/handover/handover.h"
 #include "interrupted.h"
 #include "ops/check/preflight.h"
 #include "previous-params.h"
 #include "protect.h"
 #include "ops/registry.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "ops/cluster/resource-wait.h"
 #include "protect-running.h"
 #include "vault/vault-backend.h"
 #include "vault/vault-name.h"
 #include "vault/vault-pool.h"
-#include "hints/hints.h"
-#include "snapshot-transfer.h"
+#include "ops/handover/snapshot-transfer.h"
 #include "engine/action/adopt.h"
 
 typedef qm_protect_result protection;
@@ -45,6 +43,8 @@ qm__protect_result_clear(protection *p)
     qm__vd_free(p->before);
     g_free(p->node);
     g_free(p->completed);
+    qm__op_unregister(p->entry);
+    g_clear_error(&p->error);
 }
 
 static bool
@@ -149,52 +149,6 @@ shut_down(const protection *p, GError **error)
             qm__refuse(error, "%s was started again meanwhile", p->dom->name));
 }
 
-/* Restores the definition in libvirt. */
-static void
-define_again(const protection *p)
-{
-    g_autoptr(GError) why = NULL;
-
-    if (!(p->defined & QM_DEFINED_PERSISTENT))
-        qm__op_warn(p->ctx,
-                    "%s was not defined persistently: virsh create it from "
-                    "quickmig vault show %s --xml",
-                    p->dom->name, p->url->text);
-    else if (!qm__vm_define_again(p->vm, p->xml, p->defined,
-                                  qm__op_deadline(p->ctx), &why))
-        qm__op_warn(
-            p->ctx,
-            "%s could not be returned to libvirt (%s): its XML is in the "
-            "vault, quickmig vault show %s --xml",
-            p->dom->name, why->message, p->url->text);
-    else if (p->defined & QM_DEFINED_SNAPSHOTS)
-        qm__snapshots_export(p->ctx, p->url->text, NULL);
-}
-
-/* Pacemaker may manage it only after its probes found it on no node.  Otherwise
- * it would stop a copy under another host's libvirt. */
-static bool
-start_managing(const protection *p, int64_t deadline, GError **error)
-{
-    const char *id = p->plan->id;
-
-    if (qm__await_expected(p->ctx, &(qm_expected_probe){.id = id}, deadline,
-                           error) &&
-        qm__resource_unset(id, "is-managed", error))
-        return true;
-    return qm__protect_fail_unmanaged(id, error);
-}
-
-/* Pacemaker's status is not enough: the vault must agree. */
-static bool
-confirm_start(const protection *p, GError **error)
-{
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(p->plan->id, p->url->text, p->ctx->connect);
-
-    return qm__arrival_confirm(p->ctx, target, p->node, error);
-}
-
 /* This host's firmware state is the newest if its libvirt had the VM last;
  * otherwise the existing vault's is. */
 static bool
@@ -228,7 +182,7 @@ recreate_resource(const protection *p, const char *xml, GError **error)
 }
 
 static bool
-hand_over(protection *p, qm_lock **journal, GError **error)
+hand_over(protection *p, GError **error)
 {
     g_autofree char *xml = qm__vm_config_xml(p->plan, true);
 
@@ -239,46 +193,13 @@ hand_over(protection *p, qm_lock **journal, GError **error)
         return false;
     p->live = p->resuming ||
               ((p->defined & QM_DEFINED_ACTIVE) && !p->request->restart);
+    p->staged = p->before == NULL;
     if (p->live || p->before != NULL)
-        return qm__protect_journal_begin(p, journal, error) &&
+        return qm__protect_journal_begin(p, &p->journal, error) &&
                qm__protect_guest(p, error);
-    if (!shut_down(p, error) || !import_firmware(p, error) ||
-        !qm__protect_journal_begin(p, journal, error) ||
-        !qm__vm_undefine(p->vm, qm__op_deadline(p->ctx), error))
-        return false;
-    if (!qm__cib_apply(xml, error)) {
-        define_again(p);
-        return false;
-    }
-    qm__adopt_forget(p->dom->uuid);
-    return start_managing(p, qm__op_move_deadline(p->ctx), error);
-}
-
-static bool
-hand_over_with_journal(protection *p, GError **error)
-{
-    g_autoptr(qm_lock) journal = NULL;
-    bool ok = hand_over(p, &journal, error);
-
-    if (journal != NULL)
-        qm__protect_journal_end(p->plan->id);
-    return ok;
-}
-
-static bool
-await_start(protection *p, GError **error)
-{
-    int64_t deadline = qm__op_move_deadline(p->ctx);
-
-    /* A VM that was stopped under VirtualDomain stays stopped. */
-    p->off = p->request->stopped || (p->before != NULL && !p->resuming &&
-                                     !(p->defined & QM_DEFINED_ACTIVE));
-    if (p->off)
-        return true;
-    qm__op_progress(p->ctx, "Waiting for the cluster to start it");
-    return qm__await_resource(p->ctx, p->plan->id, QM_AWAIT_STARTED, deadline,
-                              &p->node, error) &&
-           confirm_start(p, error);
+    return shut_down(p, error) && import_firmware(p, error) &&
+           qm__protect_journal_begin(p, &p->journal, error) &&
+           qm__vm_undefine(p->vm, qm__op_deadline(p->ctx), error);
 }
 
 /* Completes an interrupted run, which has already created the resource. */
@@ -314,10 +235,11 @@ restore_params(const protection *p)
         qm__op_progress(p->ctx, "%s", line);
 }
 
-/* @timed: p->ctx, whose time limit follows what is known of the VM. */
 static bool
-run(protection *p, qm_op_context *timed, GError **error)
+plan(protection *p, GError **error)
 {
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
+    qm_op_context *timed = &p->timed;
     const qm_protect_request *request = p->request;
     int asked = timed->move_timeout;
 
@@ -337,31 +259,41 @@ run(protection *p, qm_op_context *timed, GError **error)
         p->plan->unfenced |= check->unfenced;
     if (p->reprotect)
         restore_params(p);
-    if ((!request->dry_run && !check_cluster(timed, error)) ||
-        !qm__attached_disks_plan(timed, p->dom, request->dry_run, p->plan,
-                                 error) ||
-        (!request->dry_run &&
-         (!make_vault(p, error) || !hand_over_with_journal(p, error) ||
-          !await_start(p, error))))
-        return false;
-    p->plan->daemon |= p->plan->daemon_made;
-    if (!request->dry_run) /* so that all nodes check it now */
-        qm__hints_changed(p->dom->uuid, p->dom->name, p->plan->id);
-    return true;
+    return request->dry_run || check_cluster(timed, error);
+}
+
+void
+qm__protect_plan(const qm_op_context *ctx, const qm_protect_request *request,
+                 protection *p)
+{
+    p->entry =
+        request->dry_run ? NULL : qm__op_register("protect", request->vm);
+    p->timed = *ctx;
+    p->ctx = &p->timed;
+    p->request = request;
+    (void) plan(p, &p->error);
+}
+
+void
+qm__protect_prepare(protection *p)
+{
+    bool dry_run = p->request->dry_run;
+
+    if (p->error == NULL && p->completed == NULL &&
+        qm__attached_disks_plan(p->ctx, p->dom, dry_run, p->plan, &p->error) &&
+        !dry_run && make_vault(p, &p->error))
+        (void) hand_over(p, &p->error);
 }
 
 bool
 qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
                qm_protect_result *ret, GError **error)
 {
-    g_autoptr(qm_op_entry) entry =
-        request->dry_run ? NULL : qm__op_register("protect", request->vm);
-    qm_op_context timed = *ctx;
-    bool ok;
+    g_autoptr(GPtrArray) wave = g_ptr_array_new();
 
-    ret->ctx = &timed;
-    ret->request = request;
-    ok = run(ret, &timed, error);
-    ret->ctx = NULL;
-    return ok;
+    g_ptr_array_add(wave, ret);
+    qm__protect_plan(ctx, request, ret);
+    qm__protect_prepare(ret);
+    qm__protect_commit(wave);
+    return ret->error == NULL || qm__propagate(error, &ret->error);
 }

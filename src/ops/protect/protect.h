@@ -8,10 +8,13 @@
  */
 #include "domain/domxml.h"
 #include "virt/vm.h"
-#include "ops/vault/pool.h"
+#include "ops/lookup/pool.h"
 #include "ops/resource/virtual-domain.h"
 #include "pacemaker/model/cib-model.h"
-#include "handover-plan.h"
+#include "ops/handover/handover-plan.h"
+#include "ops/registry.h"
+#include "ops/cluster/storage-owner.h"
+#include "ops/handover/handover.h"
 
 typedef struct {
     const char *vm;    /* its name in libvirt */
@@ -63,6 +66,13 @@ typedef struct {
     uint64_t rate; /* of its last save, bytes a second; 0: unknown */
     qm_vm_config *plan;
     unsigned size_flags; /* qm_preflight_flag, for the size of the vault */
+    qm_op_context timed; /* @ctx, whose time limit follows the VM's size */
+    qm_op_entry *entry;
+    qm_lock *journal;
+    qm_handover_state guest;
+    const qm_newcomers *others; /* of its wave; may be NULL */
+    bool staged;                /* only its new resource is missing */
+    GError *error;              /* until the operation has ended */
 } qm_protect_result;
 
 /* Zero @ret before the call, and clear it even on failure. */
@@ -70,6 +80,14 @@ bool qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
                     qm_protect_result *ret, GError **error);
 void qm__protect_result_clear(qm_protect_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protect_result, qm__protect_result_clear)
+
+/* The steps of qm__op_protect(), for a wave of VMs.  Each sets the error of a
+ * VM that fails, and skips one that has.  The first changes nothing, unless it
+ * completes an interrupted run. */
+void qm__protect_plan(const qm_op_context *ctx,
+                      const qm_protect_request *request, qm_protect_result *p);
+void qm__protect_prepare(qm_protect_result *p);
+void qm__protect_commit(const GPtrArray *wave);
 
 /* protect-migration.c: adds to @p->plan. */
 bool qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,

@@ -9,7 +9,7 @@
  */
 #include "ops/check/preflight.h"
 #include "ops/op.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 
 /* Reads the XML of VM @name from the vault at @url.  Free it with
  * qm__secret_free().  @missing: libvirt's error, returned if the vault does not

@@ -11,7 +11,7 @@
 #include "pacemaker/cluster.h"
 #include "pacemaker/placement.h"
 #include "remote.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 
 #define WAIT_MS         200
 #define CONSOLE_WAIT_MS 15

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <quickmig/error.h>
 #include "ops/cluster/old-nodes.h"
-#include "resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-given.h"
 #include "virt/health.h"
@@ -48,8 +48,8 @@ read_given(const qm_cib *cib, qm_given **ret, GError **error)
     *ret = NULL;
     QM_EACH (n, cib->nodes)
         if (!n->remote)
-            return qm__cib_given(cib->text, n->name,
-                                 qm__deadline_in(GIVEN_AT_MOST), ret, error);
+            return qm__given_of(cib, n->name, qm__deadline_in(GIVEN_AT_MOST),
+                                ret, error);
     return true;
 }
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "ops/check/attached-disks.h"
-#include "ops/check/lvm.h"
+#include "ops/lookup/lvm.h"
 #include "storage-deps.h"
 
 static void

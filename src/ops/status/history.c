@@ -6,8 +6,8 @@
 #include "config.h"
 #include "base/cause.h"
 #include "history.h"
-#include "ops/vault/vault-contents.h"
-#include "vm-report.h"
+#include "ops/remote/vault-contents.h"
+#include "ops/lookup/vm-report.h"
 
 static void
 history_free(gpointer p)

@@ -6,7 +6,7 @@
 /*
  * What happened to VMs.
  */
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 
 typedef struct {
     qm_history entry;

@@ -6,7 +6,7 @@
 /*
  * The migrations and operations in progress in the cluster.
  */
-#include "migrations.h"
+#include "ops/lookup/migrations.h"
 #include "ops/op.h"
 #include "ops/registry.h"
 

@@ -5,8 +5,9 @@
  * contacted.
  */
 #include "config.h"
-#include "cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 #include "status.h"
+#include "pacemaker/read-cache.h"
 
 static bool
 add_target(const qm_op_context *ctx, const char *what, GPtrArray *vms,
@@ -56,6 +57,8 @@ bool
 qm__op_status(const qm_op_context *ctx, const char *vault, char **names,
               qm_status_result *ret, GError **error)
 {
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
+
     ret->vms =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     if (!qm__status_select(ctx, vault, names, ret->vms, error))

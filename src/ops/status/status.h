@@ -6,7 +6,7 @@
 /*
  * The state of VMs.
  */
-#include "cluster-status.h"
+#include "ops/diagnose/cluster-status.h"
 
 typedef struct {
     GPtrArray *vms;      /* qm_vm_report */

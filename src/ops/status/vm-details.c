@@ -4,7 +4,7 @@
 #include "virt/vm-block.h"
 #include "domain/hardware.h"
 #include "vm-details.h"
-#include "vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "engine/outage/share-outage.h"
 #include "vault/vm-disks.h"
 

@@ -7,7 +7,7 @@
 #include "release-disks.h"
 #include "storage/scsi/attached.h"
 #include "storage/scsi/reservation.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "vault/vm-disks.h"
 
 static bool

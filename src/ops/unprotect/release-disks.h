@@ -9,7 +9,7 @@
  */
 #include "domain/domxml.h"
 #include "ops/remote/remote.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 
 typedef struct {
     const char *vm;

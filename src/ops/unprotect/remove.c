@@ -15,9 +15,9 @@
 #include "base/url.h"
 #include "vault/vault-pool.h"
 #include "vault/vault-storage.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "vault/vault-address.h"
-#include "ops/data/holder.h"
+#include "ops/remote/holder.h"
 
 /* A vault that is named by its address may have a resource, too. */
 static bool

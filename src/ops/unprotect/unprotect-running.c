@@ -17,13 +17,13 @@
 #include "base/timeouts.h"
 #include "engine/action/adopt.h"
 #include "unprotect-running.h"
-#include "ops/protect/handover.h"
+#include "ops/handover/handover.h"
 #include "ops/check/preflight.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/protect/protect-running.h"
-#include "ops/protect/snapshot-transfer.h"
+#include "ops/handover/snapshot-transfer.h"
 #include "pacemaker/rest.h"
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 
 typedef qm_unprotect_result removal;
 

@@ -7,9 +7,9 @@
  * Turns a cluster resource back into a libvirt VM on this host.
  */
 #include "domain/domxml.h"
-#include "ops/protect/handover-plan.h"
+#include "ops/handover/handover-plan.h"
 #include "ops/resource/virtual-domain.h"
-#include "ops/vault/vault-access.h"
+#include "ops/lookup/vault-access.h"
 #include "image/image-crypt.h"
 
 typedef struct {

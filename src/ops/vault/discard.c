@@ -10,7 +10,7 @@
 #include "discard.h"
 #include "ops/registry.h"
 #include "hints/hints.h"
-#include "ops/status/vm-report.h"
+#include "ops/lookup/vm-report.h"
 #include "vault/disk-note.h"
 
 typedef struct {

@@ -19,7 +19,7 @@
 #include "ops/check/attached-disks.h"
 #include "hints/peer.h"
 #include "pool-add.h"
-#include "pool.h"
+#include "ops/lookup/pool.h"
 #include "ops/registry.h"
 #include "ops/cluster/resource-wait.h"
 #include "vault/vault-backend.h"

@@ -4,9 +4,9 @@
 #include <string.h>
 #include "console.h"
 #include "virt/vm-console.h"
-#include "local-vm.h"
-#include "ops/status/vm-report.h"
-#include "ops/data/holder.h"
+#include "ops/remote/local-vm.h"
+#include "ops/lookup/vm-report.h"
+#include "ops/remote/holder.h"
 
 #define READ_MS  100
 #define RETRY_MS 500

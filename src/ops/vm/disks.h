@@ -9,7 +9,7 @@
 #include <quickmig/vault.h>
 #include "domain/edit/disk-edit.h"
 #include "domain/sources.h"
-#include "local-vm.h"
+#include "ops/remote/local-vm.h"
 #include "ops/remote/remote.h"
 
 typedef struct {

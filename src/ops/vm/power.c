@@ -12,16 +12,16 @@
 #include "config.h"
 #include <poll.h>
 #include <string.h>
-#include "ops/resource/resource-defaults.h"
+#include "ops/lookup/resource-defaults.h"
 #include "base/cause.h"
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/diagnose/explain.h"
 #include "ops/vault/discard.h"
 #include "pacemaker/rest.h"
-#include "engine/action/stop-request.h"
+#include "engine/state/stop-request.h"
 #include "pacemaker/edit/temporary.h"
-#include "ops/cluster/planning.h"
+#include "ops/plan/planning.h"
 #include "ops/cluster/postponed-stop.h"
 #include "power.h"
 #include "ops/diagnose/stale-owner.h"
@@ -29,7 +29,7 @@
 #include "ops/cluster/resource-wait.h"
 #include "ops/diagnose/share-status.h"
 #include "ops/cluster/target-role.h"
-#include "ops/vault/vault-contents.h"
+#include "ops/remote/vault-contents.h"
 #include "vault/long-cause.h"
 
 #define CALL    (20 * QM_S)

@@ -27,6 +27,10 @@ typedef int (*cib_request)(cib_t *cib, char **args);
 #define ATTRIBUTES_TOOL "crm_attribute"
 #define HISTORY_TOOL    "crm_resource"
 
+#define QUIET_US 150000
+#define TICK_MS  25
+#define PENDING  "/cib/status/node_state/lrm/*/*/lrm_rsc_op[@op-status='-1']"
+
 static int
 with_cib(const char *name, cib_request request, char **args)
 {
@@ -44,11 +48,11 @@ with_cib(const char *name, cib_request request, char **args)
 }
 
 static int
-query(cib_t *cib, char **args)
+print(cib_t *cib, const char *part, int options)
 {
     xmlNode *xml = NULL;
     xmlOutputBuffer *out;
-    int rc = cib->cmds->query(cib, args[0], &xml, cib_sync_call);
+    int rc = cib->cmds->query(cib, part, &xml, cib_sync_call | options);
 
     if (rc != pcmk_ok)
         return rc;
@@ -62,6 +66,26 @@ query(cib_t *cib, char **args)
 }
 
 static int
+query(cib_t *cib, char **args)
+{
+    return print(cib, args[0], 0);
+}
+
+/* The matches of the second XPath come without their children. */
+static int
+select_all(cib_t *cib, char **args)
+{
+    int rc;
+
+    (void) puts("<cib>"); /* main() checks the stream */
+    rc = print(cib, args[0], cib_xpath);
+    if (rc == pcmk_ok || rc == -ENXIO)
+        rc = print(cib, args[1], cib_xpath | cib_no_children);
+    (void) puts("</cib>");
+    return rc == -ENXIO ? pcmk_ok : rc;
+}
+
+static int
 modify(cib_t *cib, char **args)
 {
     xmlDoc *doc = xmlReadFd(STDIN_FILENO, NULL, NULL,
@@ -69,7 +93,8 @@ modify(cib_t *cib, char **args)
 
     if (doc == NULL)
         return -EBADMSG;
-    return cib->cmds->modify(cib, "configuration", xmlDocGetRootElement(doc),
+    return cib->cmds->modify(cib, args[0] != NULL ? args[0] : "configuration",
+                             xmlDocGetRootElement(doc),
                              cib_sync_call | cib_can_create);
 }
 
@@ -78,6 +103,51 @@ delete_first(cib_t *cib, char **args)
 {
     int rc = cib->cmds->remove(cib, args[0], NULL, cib_sync_call | cib_xpath);
 
+    return rc == -ENXIO ? pcmk_ok : rc;
+}
+
+static int
+delete_all(cib_t *cib, char **args)
+{
+    int rc = cib->cmds->remove(cib, args[0], NULL,
+                               cib_sync_call | cib_xpath | cib_multiple);
+
+    return rc == -ENXIO ? pcmk_ok : rc;
+}
+
+static gint64 quiet_at; /* libcib gives its callback no data */
+
+static void
+on_change(const char *event, xmlNode *message)
+{
+    quiet_at = g_get_monotonic_time() + QUIET_US;
+}
+
+static gboolean
+on_tick(gpointer unused)
+{
+    return G_SOURCE_CONTINUE;
+}
+
+static int
+await_quiet(cib_t *cib, char **args)
+{
+    gint64 now = g_get_monotonic_time();
+    gint64 until = now + g_ascii_strtoll(args[0], NULL, 10) * 1000;
+    int rc = cib->cmds->add_notify_callback(cib, "cib_diff_notify", on_change);
+
+    quiet_at = now + 2 * QUIET_US;
+    (void) g_timeout_add(TICK_MS, on_tick, NULL);
+    while (rc == pcmk_ok && (now = g_get_monotonic_time()) < until) {
+        xmlNode *found = NULL;
+
+        if (now < quiet_at) {
+            (void) g_main_context_iteration(NULL, TRUE);
+            continue;
+        }
+        quiet_at = G_MAXINT64;
+        rc = cib->cmds->query(cib, PENDING, &found, cib_sync_call | cib_xpath);
+    }
     return rc == -ENXIO ? pcmk_ok : rc;
 }
 
@@ -112,15 +182,39 @@ client_query(char **args)
 int
 client_modify(char **args)
 {
-    return with_cib(OWN_NAME, modify, args);
+    return with_cib(args[0] != NULL ? ATTRIBUTES_TOOL : OWN_NAME, modify, args);
+}
+
+int
+client_select(char **args)
+{
+    return with_cib(OWN_NAME, select_all, args);
+}
+
+static const char *
+name_for(const char *xpath)
+{
+    return g_str_has_prefix(xpath, "/cib/status/") ? HISTORY_TOOL : OWN_NAME;
 }
 
 int
 client_delete(char **args)
 {
-    bool history = g_str_has_prefix(args[0], "/cib/status/");
+    return with_cib(name_for(args[0]), delete_first, args);
+}
 
-    return with_cib(history ? HISTORY_TOOL : OWN_NAME, delete_first, args);
+int
+client_delete_all(char **args)
+{
+    return with_cib(name_for(args[0]), delete_all, args);
+}
+
+/* Ends when no action is pending and the CIB has stopped changing, or after
+ * that many milliseconds. */
+int
+client_await_quiet(char **args)
+{
+    return with_cib(OWN_NAME, await_quiet, args);
 }
 
 int

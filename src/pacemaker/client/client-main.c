@@ -28,7 +28,10 @@ static const struct {
     int (*run)(char **args);
 } requests[] = {
     {"query", "[SECTION]", 0, 1, client_query},
-    {"modify", "<CONFIGURATION", 0, 0, client_modify},
+    {"select", "XPATH XPATH", 2, 2, client_select},
+    {"await-quiet", "MILLISECONDS", 1, 1, client_await_quiet},
+    {"modify", "[SECTION] <XML", 0, 1, client_modify},
+    {"delete-all", "XPATH", 1, 1, client_delete_all},
     {"delete", "XPATH", 1, 1, client_delete},
     {"node-attribute", "NODE attribute|utilization NAME [VALUE]", 3, 4,
      client_node_attribute},

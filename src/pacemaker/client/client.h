@@ -13,6 +13,9 @@
 int client_query(char **args);
 int client_modify(char **args);
 int client_delete(char **args);
+int client_delete_all(char **args);
+int client_select(char **args);
+int client_await_quiet(char **args);
 int client_node_attribute(char **args);
 
 /* client-fencer.c */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <string.h>
 #include "draft.h"
 #include "pacemaker/change.h"
 #include "elements.h"
@@ -77,12 +78,32 @@ qm__draft_changed(const qm_draft *d)
     return !qm__same(d->before, after);
 }
 
+/* Comparing the status would take most of the time. */
+static void
+omit_status(char *before, char *after)
+{
+    char *a = strstr(before, "<status>"), *b = strstr(after, "<status>");
+
+    if (a == NULL || !qm__same(a, b))
+        return;
+    (void) g_strlcpy(a, "<status/></cib>", strlen(a));
+    (void) g_strlcpy(b, "<status/></cib>", strlen(b));
+}
+
+bool
+qm__draft_commit_if(const qm_draft *d, int64_t epoch, GError **error)
+{
+    g_autofree char *before = g_strdup(d->before), *after = qm__draft_text(d);
+
+    omit_status(before, after);
+    return qm__same(before, after) ||
+           qm__cib_patch(before, after, epoch, error);
+}
+
 bool
 qm__draft_commit(const qm_draft *d, GError **error)
 {
-    g_autofree char *after = qm__draft_text(d);
-
-    return qm__same(d->before, after) || qm__cib_patch(d->before, after, error);
+    return qm__draft_commit_if(d, QM_ANY_EPOCH, error);
 }
 
 /* --- resources ----------------------------------------------------------- */

@@ -25,6 +25,8 @@ qm_cib *qm__draft_model(const qm_draft *d);
 bool qm__draft_changed(const qm_draft *d);
 /* Sends only the edits, so that concurrent changes by others are kept. */
 bool qm__draft_commit(const qm_draft *d, GError **error);
+/* The same; CONFLICT: the configuration is no longer that of @epoch. */
+bool qm__draft_commit_if(const qm_draft *d, int64_t epoch, GError **error);
 
 /* Sets it in the primitive's own sets that have no rule; @value NULL removes it
  * from them.  Inherited values and rules stay, and may take precedence. */

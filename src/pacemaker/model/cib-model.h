@@ -139,6 +139,8 @@ typedef struct qm_node_state {
 typedef struct {
     const char *text; /* input for the scheduler */
     const char *schema;
+    int64_t epoch;   /* counts the changes of the configuration */
+    int64_t updates; /* and those of the status since the last one */
     bool quorum;
     const char *property_set; /* the id of the first one */
     const qm_attr *properties, *rsc_defaults, *op_defaults;

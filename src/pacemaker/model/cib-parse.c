@@ -286,6 +286,8 @@ read_cib(qm_cib *cib, xmlNode *root)
     const xmlNode *set = qm__walk_element(root, NULL, "cluster_property_set");
 
     cib->schema = TEXT(root, "validate-with");
+    cib->epoch = qm__arena_number(root, "epoch", 0);
+    cib->updates = qm__arena_number(root, "num_updates", 0);
     cib->quorum = qm__cib_bool(TEXT(root, "have-quorum"), false);
     if (set != NULL) {
         cib->property_set = TEXT(set, "id");

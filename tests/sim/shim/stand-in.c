@@ -5,6 +5,7 @@
  * the node's init, a QEMU, or one of Pacemaker's tools.
  */
 #include "config.h"
+#include <sys/mman.h>
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -60,6 +61,8 @@ be_init(const char *node, const char *directory)
         mount(directory, "/run/node", NULL, MS_BIND, NULL) < 0 ||
         sethostname(node, strlen(node)) < 0)
         err(1, "setting up %s", node);
+    /* Only a node of another release has that directory. */
+    (void) mount("/run/node/bin", SIM_DIR "/bin", NULL, MS_BIND, NULL);
     (void) signal(SIGCHLD, SIG_IGN);
     fd = sim_send(FIELDS("sim.init", node));
     free(sim_receive(fd, true));
@@ -81,21 +84,33 @@ be_qemu(char **argv)
         (void) pause();
 }
 
+static void
+copy(int from, int to)
+{
+    static char data[65536];
+
+    for (ssize_t n; (n = read(from, data, sizeof data)) > 0;)
+        if (write(to, data, (size_t) n) != n)
+            err(1, "write");
+}
+
+/* A large CIB does not fit into a message, so the simulator opens this file for
+ * input and output. */
 static int
 be_tool(int argc, char **argv)
 {
-    const char *request[64] = {"tool", "", program_invocation_short_name};
-    char *input = NULL, **r;
-    size_t size = 0;
+    int file = memfd_create("tool", 0);
+    const char *request[64] = {"tool", NUMBER(file),
+                               program_invocation_short_name};
+    char **r;
 
-    if (getdelim(&input, &size, '\0', stdin) > 0)
-        request[1] = input;
+    copy(STDIN_FILENO, file);
     for (int i = 1; i < argc && i < 60; i++)
         request[i + 2] = argv[i];
     r = sim_call(request);
     (void) fputs(r[1] ?: "", stderr);
-    if (r[1] != NULL && r[2] != NULL)
-        (void) fputs(r[2], stdout);
+    if (r[1] != NULL && r[2] != NULL && lseek(file, 0, SEEK_SET) == 0)
+        copy(file, STDOUT_FILENO);
     return atoi(r[0]);
 }
 

@@ -27,6 +27,7 @@ class Availability:
     def __init__(self, world):
         self.world, self.kernel, self.cib = world, world.kernel, world.cib
         self.active = False
+        self.mixed = False              # an older release keeps no time limits
         self.may_boot = set()           # VMs
         self.asked_off = set()          # VMs, since their last boot
         self.have_defaults = set()      # VMs from quickmig protect
@@ -35,7 +36,7 @@ class Availability:
 
     def begin(self):
         self.active = True
-        for node in self.world.nodes.values():
+        for node in () if self.mixed else self.world.nodes.values():
             self.kernel.start(self.limit(
                 self.awaits_fencing, node, FENCING_BEGINS, "is not fenced"))
             self.kernel.start(self.limit(
@@ -134,6 +135,7 @@ class Availability:
         self.commands.remove(argv)
         self.all_succeeded &= job.code == 0
         if (self.active and verb == "drain" and job.code == 0 and
+                self.world.corosync.quorate() and not self.mixed and
                 not self.survives_loss(self.world.nodes[subject])):
             raise Failure(f"drain calls {subject} safe, but the quorum "
                           "depends on it")

@@ -2,6 +2,8 @@
 # Copyright (C) 2026 the quickmig authors
 """Pacemaker's controller and fencer.  The real scheduler makes each decision;
 this executes its transition graphs."""
+import itertools
+
 from .cib import parse
 from .executor import Action, Executor
 from .kernel import Failure
@@ -9,6 +11,7 @@ from .kernel import Failure
 SCHEDULER = ("crm_simulate --run --quiet --output-to=/dev/null --xml-pipe "
              "--save-graph=/dev/stdout").split()
 INFINITY = 1000000
+JOBS = 48                       # actions at a time
 DELAY, FENCE_TIME, NEVER = 0.05, 6, 1e9
 
 
@@ -68,6 +71,7 @@ class Controller:
                          default=0)
             yield max(DELAY, latest + 1 + DELAY - self.kernel.wall)
             self.cib.changed, self.active = False, True
+            self.world.counts["runs"] += 1
             code, errors, graph = self.cib.read_with(SCHEDULER)
             if code != 0:
                 raise Failure(f"crm_simulate: {errors}")
@@ -93,7 +97,8 @@ class Controller:
                 done.add(element.get("id"))
             running.remove(element)
 
-        while (ready := list(filter(may_fire, synapses))) or running:
+        while (ready := list(itertools.islice(
+                filter(may_fire, synapses), JOBS - len(running)))) or running:
             for synapse in ready:
                 synapses.remove(synapse)
                 self.kernel.start(fire(synapse.find("action_set")[0]))

@@ -22,7 +22,8 @@ VERBS = re.compile("--(query|update|delete|move|clear|refresh|cleanup|patch|"
                    "set-parameter|delete-parameter)$")
 CHANGES = re.compile(
     "virDomain(Create|Define|Undefine|Destroy|Suspend|Resume|Shutdown|Restore|"
-    "SnapshotCreate|Migrate3)|crm_resource|:(modify|patch|node-attribute)")
+    "SnapshotCreate|Migrate3)|crm_resource|"
+    ":(modify|patch|delete-all|node-attribute)")
 
 
 def label(call):
@@ -110,6 +111,8 @@ class Faults:
             seconds = FILE_HANG if mode == "hang" else self.outage_until - now
             if seconds > 0:
                 yield lambda: not self.rules, seconds
+        elif mode == "delay":
+            yield 1
         elif mode == "hang":
             yield lambda: not self.rules
             raise error_for(call)

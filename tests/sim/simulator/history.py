@@ -43,8 +43,8 @@ KINDS = (
 LONG_OUTAGE = 200               # seconds: enough for a failover
 
 
-def set_up(rng, nodes, vms):
-    yield f"cluster {len(nodes)} quickmigd"
+def set_up(rng, nodes, vms, release):
+    yield f"cluster {len(nodes)} quickmigd {release}"
     for vm in vms:
         node = rng.choice(nodes)
         yield f"domain {vm} {node}"
@@ -77,11 +77,11 @@ def actions(rng, nodes, vms):
             yield f"wait {pause}"
 
 
-def generate(seed):
+def generate(seed, release=""):
     rng = random.Random(seed)
     nodes = [f"n{i + 1}" for i in range(rng.choice((2, 2, 3, 3, 3, 4, 5)))]
     vms = [f"vm{i + 1}" for i in range(rng.choice((3, 3, 3, 4, 4, 6, 12)))]
-    lines = [*set_up(rng, nodes, vms), "subscribe", "unattended",
+    lines = [*set_up(rng, nodes, vms, release), "subscribe", "unattended",
              *actions(rng, nodes, vms), "recover"]
     return Scenario(f"random/seed-{seed}", steps=[
         Step(f"step {i + 1}", line.split()) for i, line in enumerate(lines)])

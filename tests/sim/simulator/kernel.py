@@ -54,7 +54,7 @@ class Call:
             socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[0]
         text = connection.recv(200000).decode(errors="replace")
         self.name, *self.args = text[:-1].split("\0")
-        self.node = self.program = self.input = None
+        self.node = self.program = self.input = self.file = None
 
     def send(self, *fields):
         with contextlib.suppress(ConnectionError):      # it was killed

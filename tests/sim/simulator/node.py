@@ -26,6 +26,14 @@ PROGRAMS = {
     "ocf/Recorder": SOURCE / "tests/sim/recorder",
     **{name: "tests/sim/stand-in" for name in ["init", "qemu", *TOOLS]},
 }
+INSTALLED = {
+    "quickmig": "*bin/quickmig",
+    "quickmigd": "sbin/quickmigd",
+    "quickmig-handover": "libexec/quickmig/quickmig-handover",
+    "VirtualMachine": "libexec/quickmig/VirtualMachine",
+    "ocf/VirtualMachine": "lib/ocf/resource.d/quickmig/VirtualMachine",
+    "ocf/Node": "lib/ocf/resource.d/quickmig/Node",
+}
 ENVIRONMENT = {
     "PATH": f"{DIR}/bin:/usr/bin:/bin",
     "LD_PRELOAD": f"{BUILD}/tests/sim/.libs/shim.so",
@@ -37,6 +45,15 @@ ENVIRONMENT = {
     "TZ": "UTC0",
     **{k: v for k, v in os.environ.items() if k.startswith("GCOV_")},
 }
+
+
+def install_release(node, root):
+    """Replaces the node's programs with those installed below root."""
+    shutil.copytree(f"{DIR}/bin", node.directory / "bin", symlinks=True)
+    for name, path in INSTALLED.items():
+        (node.directory / "bin" / name).unlink()
+        (node.directory / "bin" / name).symlink_to(
+            next(Path(root, "usr").glob(path)))
 
 
 def install():

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from .kernel import DIR, SHARED, Failure
 from .libvirt import MACHINE
-from .node import BUILD, SOURCE
+from .node import BUILD, SOURCE, install_release
 from .world import mount_tmpfs
 
 MS_REMOUNT = 32
@@ -52,6 +52,15 @@ def constraints(name):
         f"<rsc_order id='quickmigd-after-{name}' first='{name}' "
         "first-action='stop' then='node-clone' then-action='stop' "
         "kind='Mandatory' symmetrical='false'/>")
+
+
+def daemon_sizes():
+    """The private memory of each of quickmigd's processes."""
+    for process in Path("/proc").glob("[0-9]*"):
+        if re.match(r"[^\0]*quickmig(d|-reporter)\0",
+                    (process / "cmdline").read_text()):
+            yield int(re.search(r"RssAnon:\s*(\d+)",
+                                (process / "status").read_text())[1])
 
 
 def unordered_between_vms(events, vms):
@@ -109,8 +118,11 @@ class Steps:
         if not job.ended():
             raise Failure(f"{' '.join(argv)} does not end")
 
-    def do_cluster(self, count, daemon=None):
+    def do_cluster(self, count, daemon=None, release=None):
         for node in [self.world.add_node() for _ in range(int(count))]:
+            if release and node.id == 2:
+                install_release(node, release)
+                self.world.availability.mixed = True
             yield from self.world.boot(node)
         if daemon:
             self.cib.add("resources", "<clone id='node-clone'>" + pairs(
@@ -138,6 +150,19 @@ class Steps:
         host.virDomainDefineXML(None, xml)
         yield from host.virDomainCreateXML(None, xml, 0)
         self.world.events.clear()
+
+    def do_domains(self, count, node):
+        for _ in range(int(count)):
+            yield from self.do_domain(f"vm{len(self.world.vms) + 1}", node)
+
+    def do_counts(self, *limits):
+        counts = self.world.counts
+        counts["daemon_kib"] = max(daemon_sizes(), default=0)
+        self.world.log(f"counted: {dict(counts)}")
+        for name, limit in (word.split("<=") for word in limits):
+            if counts[name] > int(limit):
+                raise Failure(f"more than {limit} {name}: {dict(counts)}")
+        counts.clear()
 
     def do_vm(self, name, place, *parameters):
         self.do_files(name)
@@ -220,8 +245,11 @@ class Steps:
         self.do_reconnect(*world.nodes)
         for name in world.vms:
             self.do_repair(name)
+        if world.availability.mixed:    # it does not retry every failure
+            yield from world.availability.restore_nodes()
+            yield from self.command("n1", "crm_resource", "--cleanup")
         yield from world.availability.recover()
-        if world.inbox.subscribed:
+        if world.inbox.subscribed and not world.availability.mixed:
             yield from world.inbox.verify()
 
     def do_subscribe(self):

@@ -7,7 +7,7 @@ Each method returns the exit code, the errors and the output.
 """
 from lxml import etree
 
-from .cib import run_tool, text_of
+from .cib import parse, run_tool, text_of
 from .kernel import SECOND
 
 NO_SUCH = 105, "No such device or address", ""
@@ -27,10 +27,22 @@ class Tools:
         self.controller = world.controller
 
     def run(self, call):
-        return getattr(self, call.args[0].replace("-", "_"))(call, call.args)
+        cib, argv = self.cib, call.args
+        pending, cib.changed = cib.changed, False
+        result = getattr(self, argv[0].replace("-", "_"))(call, argv)
+        self.world.counts.update(
+            tools=1, writes=int(cib.changed),
+            reads=int(argv[0] == "crm_mon" or argv[1:] == ["query"]),
+            simulations=int(argv[0] == "crm_simulate"))
+        cib.changed |= pending
+        return result
 
     def node(self, call):
         return self.world.nodes[option(call.args, "--node", call.node.name)]
+
+    def await_quiet(self, milliseconds):
+        yield 0.3
+        yield self.controller.idle, max(int(milliseconds) / 1000 - 0.3, 0)
 
     def crm_mon(self, call, argv):
         return self.cib.read_with(argv)
@@ -101,6 +113,20 @@ class Tools:
                 return success(self.cib.text())
             case ["query", section]:
                 return success(text_of(self.cib.root.find(f".//{section}")))
+            case ["select", whole, shallow]:
+                found = self.cib.root.xpath(whole) + [
+                    etree.Element(e.tag, e.attrib)
+                    for e in self.cib.root.xpath(shallow)]
+                return success(f"<cib>{''.join(map(text_of, found))}</cib>")
+            case ["modify", "status"]:
+                for pair in parse(call.input).iter("nvpair"):
+                    self.cib.set_attribute(call.node, pair.get("name"),
+                                           pair.get("value"))
+            case ["delete-all", xpath] if "/transient_" in xpath:
+                for name in self.cib.root.xpath(xpath + "/@name"):
+                    self.cib.set_attribute(call.node, str(name), None)
+            case ["delete-all", xpath] if xpath.startswith("/cib/status"):
+                self.cib.remove(self.cib.root.xpath(xpath))
             case ["dc-state"]:
                 return success("S_IDLE\n" if self.controller.idle()
                                else "S_TRANSITION_ENGINE\n")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 """One cluster: it connects the parts, and routes each call to its service."""
+import collections
 import ctypes
 import inspect
 import os
@@ -57,6 +58,7 @@ class World:
         self.kernel = Kernel(self.identify, self.serve)
         self.nodes, self.libvirt, self.guests, self.callers = {}, {}, {}, {}
         self.vms, self.events, self.agent_environment = [], [], []
+        self.counts = collections.Counter()
         self.cib = Cib(self.kernel)
         self.corosync = Corosync(self)
         self.controller = Controller(self)
@@ -116,10 +118,12 @@ class World:
         try:
             call.node, call.program = self.callers.get(call.pid) or (
                 self.node_of(call.pid), program_of(call.pid))
+            if call.name == "tool":
+                call.file = open(f"/proc/{call.pid}/fd/{call.args.pop(0)}",
+                                 "r+", errors="replace")
+                call.input = call.file.read()
         except (FileNotFoundError, ProcessLookupError):
             return False
-        if call.name == "tool":
-            call.input = call.args.pop(0)
         if not call.name.startswith("sim."):    # an exec may follow
             self.callers[call.pid] = call.node, call.program
         return call.node and call.name
@@ -161,11 +165,16 @@ class World:
                 return until(lambda: not call.node.cut)
             case ["tool"] if call.args[:2] == ["crm_resource", "--wait"]:
                 return until(self.controller.idle)
+            case ["tool"] if call.args[1:2] == ["await-quiet"]:
+                return self.tools.await_quiet(call.args[2])
             case ["tool"]:
-                code, *texts = self.tools.run(call)
+                code, errors, output = self.tools.run(call)
+                with call.file:
+                    call.file.truncate(call.file.seek(0))
+                    call.file.write(output)
                 if code != 0:
-                    raise CallError(code, *texts)
-                return texts
+                    raise CallError(code, errors, "has output")
+                return errors, "has output"
         host, *args = call.args
         if call.name == "virConnectOpen":
             host = urllib.parse.urlsplit(host).hostname or call.node.name

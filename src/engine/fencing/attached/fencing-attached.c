@@ -16,7 +16,7 @@
 #include "base/patience.h"
 #include "base/spawn.h"
 #include "engine/fencing/fencing.h"
-#include "engine/fencing/iscsi/reserved.h"
+#include "engine/access/iscsi/reserved.h"
 #include "storage/scsi/attached.h"
 #include "vault/switchover.h"
 

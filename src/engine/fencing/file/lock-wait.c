@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 #include "base/fail.h"
-#include "nfs-unblock.h"
+#include "engine/access/file/nfs-unblock.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/engine-private.h"
 #include "engine/give-way.h"

@@ -12,11 +12,11 @@
 #include "base/patience.h"
 #include "base/secret.h"
 #include "virt/vm-ping.h"
-#include "engine/hotplug/iscsi/ungated-luns.h"
+#include "engine/definition/hotplug/iscsi/ungated-luns.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
-#include "engine/hotplug/disk-move.h"
-#include "lun-session.h"
+#include "engine/access/iscsi/disk-leftovers.h"
+#include "engine/access/iscsi/lun-session.h"
 
 #define REVIVE_PAUSE  (100 * QM_MS)
 #define SPARE_LIMIT_S 86400

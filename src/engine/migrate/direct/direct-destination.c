@@ -15,7 +15,7 @@
 #include "virt/virt-migrate.h"
 #include "engine/guest/permit.h"
 #include "engine/migrate/transport.h"
-#include "engine/migrate/worker.h"
+#include "engine/state/worker.h"
 
 #define LOOK_EVERY    (100 * QM_MS)
 #define COMMIT_EVERY  500 /* µs, once the guest has arrived */

@@ -18,14 +18,14 @@
 #include "domain/edit/netmap.h"
 #include "domain/edit/tpm.h"
 #include "engine/give-way.h"
-#include "engine/fencing/file/file-owners.h"
+#include "engine/access/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "switchover.h"
 #include "engine/firmware/firmware.h"
 #include "virt/virt-migrate.h"
 #include "engine/fencing/file/fencing-file.h"
 #include "engine/migrate/transport.h"
-#include "engine/hotplug/disk-move.h"
+#include "engine/definition/hotplug/disk-move.h"
 
 #define CONNECT_AT_MOST (10 * QM_S)
 #define LOOK_EVERY      (50 * QM_MS)

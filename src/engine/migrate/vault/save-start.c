@@ -17,12 +17,12 @@
 #include <unistd.h>
 #include "base/crash.h"
 #include "base/fail.h"
-#include "engine/hotplug/disk-move.h"
+#include "engine/definition/hotplug/disk-move.h"
 #include "virt/vm-load.h"
 #include "image/stream-head.h"
 #include "save-start.h"
 #include "engine/migrate/transport.h"
-#include "engine/migrate/worker.h"
+#include "engine/state/worker.h"
 
 #define POLL_MS     50
 #define SMALL       (UINT64_C(32) << 20) /* bytes in use */

@@ -17,7 +17,7 @@
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "hints/pace.h"
-#include "engine/migrate/worker.h"
+#include "engine/state/worker.h"
 #include "base/urgent.h"
 #include "image/image-crew.h"
 #include "image/stream.h"

@@ -1,0 +1,421 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * migrate_to: hand the VM to another node, by one of the transports.  It may be
+ * run twice, after its own commit, or after having been killed at any line. The
+ * target's quickmigd, where there is one, is told, so that it can follow the
+ * image while it is written.
+ */
+#include "config.h"
+#include <poll.h>
+#include <string.h>
+#include "base/crash.h"
+#include "base/fail.h"
+#include "engine/definition/disk-sources.h"
+#include "engine/migrate/queue-wait.h"
+#include "engine/state/worker.h"
+#include "engine/integrity/disk-fingerprints.h"
+#include "engine/action/reclaim.h"
+#include "virt/vm-states.h"
+#include "engine/engine-private.h"
+#include "engine/give-way.h"
+#include "engine/guest/health.h"
+#include "engine/migrate/transport.h"
+#include "vault/switchover.h"
+#include "engine/access/file/file-owners.h"
+
+#define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
+#define DAEMON_EVERY   (50 * QM_MS)
+
+/* Is there anything left to do, or has it been done already? */
+static bool
+is_done(qm_engine *e, bool *ret_done, GError **error)
+{
+    qm_facts facts;
+    qm_decision d;
+
+    if (!qm_vault_read_record(e->vault, &e->record, error) ||
+        !qm__engine_reclaim(e, false, error) ||
+        !qm__engine_facts(e, &e->record, QM_EVENT_MOVE, &facts, error))
+        return false;
+    qm_lifecycle_decide(&e->record, QM_EVENT_MOVE, &facts, &d);
+    *ret_done = d.row->action == QM_ACTION_DESTROY ||
+                qm__switchover_is_committed(&e->record);
+    if (*ret_done || d.row->action != QM_ACTION_REFUSE)
+        return true;
+    return qm__fail(error, QM_ERROR_REFUSED, "VM %s is %s: %s",
+                    qm_vault_get_info(e->vault)->name,
+                    qm_state_name(e->record.state), d.row->why);
+}
+
+static bool
+may_migrate(qm_engine *e, GError **error)
+{
+    const qm_state_row *row;
+
+    if (!qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error))
+        return false;
+    if (row->migrates && qm__engine_find_crash(e) == QM_GUEST_UNKNOWN)
+        return true;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "VM %s cannot migrate: it is %s; stop and start it instead",
+                    qm_vault_get_info(e->vault)->name,
+                    row->migrates ? "crashed" : row->name);
+}
+
+/* Refuse before anything is touched. */
+static bool
+preflight(qm_engine *e, const qm_node *target, GError **error)
+{
+    bool member;
+
+    if (!qm__cluster_remember(e->cluster, error) ||
+        !qm__cluster_is_member(e->cluster, target->id, &member, error) ||
+        !qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error))
+        return false;
+    if (e->mount_moves)
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "its vault moves with %s: Pacemaker has to stop the VM and "
+            "start it, after that and on its node (order, colocation, "
+            "allow-migrate=false)",
+            e->mounted_by);
+    if (!member)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "target %s is not a member of the cluster",
+                        target->name);
+    return may_migrate(e, error) &&
+           qm__disks_check(e, e->record.generation,
+                           qm__engine_call(e, e->t.end), error) &&
+           qm__disks_respond(e, error) && qm__sources_may_move(e, error);
+}
+
+/* --- the transport ------------------------------------------------------- */
+
+static bool
+use_transport(qm_engine *e, const qm_transport *transport,
+              const qm_node *target, GError **error)
+{
+    g_clear_pointer(&e->link, qm__link_free);
+    e->transport = transport;
+    return transport->choose(e, target, error);
+}
+
+/* After a transport has failed with the guest still here.  Returns false
+ * if that is final; @why then tells more. */
+static bool
+fall_back(qm_engine *e, const qm_node *target, GError **why)
+{
+    g_autoptr(GError) also = NULL;
+
+    if (!e->transport->may_fall_back(e, target, why))
+        return false;
+    if (use_transport(e, e->transport->fallback, target, &also))
+        return true;
+    g_prefix_error(&also, "%s; ", (*why)->message);
+    g_error_free(*why);
+    *why = g_steal_pointer(&also);
+    return false;
+}
+
+/* --- the target ---------------------------------------------------------- */
+
+static void
+open_hints(qm_engine *e, const qm_node *target)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+    qm_job job = {
+        .side = QM_SIDE_SOURCE,
+        .source = self->id,
+        .target = target->id,
+        .live = e->copy == QM_COPY_LIVE,
+        .direct = e->transport != NULL && e->transport->flag,
+        .phase = QM_PHASE_PREPARE,
+        .total = e->dom != NULL ? e->dom->memory : 0,
+        .image_id = e->record.image_id + 1, /* SAVING raises it */
+        .attempt = (uint64_t) qm__now(),
+    };
+
+    memcpy(job.uuid, qm__engine_uuid(e), QM_UUID_LEN);
+    g_strlcpy(job.name, qm_vault_get_info(e->vault)->name, sizeof job.name);
+    g_strlcpy(job.resource, e->resource != NULL ? e->resource : "",
+              sizeof job.resource);
+    g_strlcpy(job.source_name, self->name, sizeof job.source_name);
+    g_strlcpy(job.target_name, target->name, sizeof job.target_name);
+    e->hints = qm__hints_new(&job);
+}
+
+/* Pacemaker recovers nothing until migrate_to has ended. */
+static bool
+may_wait(qm_engine *e, GError **error)
+{
+    return qm__hints_check(e->hints, error) &&
+           qm__migration_may_continue(e, error);
+}
+
+/* Until the target has logged in to the storage, or steps aside. */
+static bool
+await_target(qm_engine *e, const qm_node *node, GError **error)
+{
+    int64_t until = qm__deadline_in(qm__transport_patience(e)), age;
+    const qm_job *target;
+
+    while (!qm__passed(until)) {
+        struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+
+        if (!may_wait(e, error))
+            return false;
+        target = qm__hints_other(e->hints, &age);
+        if (target != NULL && qm__job_steps_aside(target)) {
+            qm__engine_report(e, "target", "%s restores the VM later: %s",
+                              node->name, target->text);
+            return qm__transport_may_pause(e, target->text, error);
+        }
+        if (target != NULL && target->phase >= QM_PHASE_READY) {
+            qm__engine_report(
+                e, "target", "%s is ready, %d ms",
+                target->source_name[0] != '\0' ? target->target_name : "it",
+                (int) target->elapsed_ms);
+            return true;
+        }
+        if (e->precopy)
+            qm__worker_alive(qm__engine_uuid(e));
+        qm__hints_progress(e->hints);
+        (void) poll(&p, 1, DAEMON_EVERY / QM_MS);
+    }
+    return qm__transport_not_ready(e, "its quickmigd does not answer", error);
+}
+
+/* For a target of the first release. */
+static void
+tell_params(const qm_params *p, qm_offer_params *to)
+{
+    qm__offer_tell(to, p->vault, p->hypervisor, p->image_secret,
+                   p->network_map);
+    to->reconnect_limit_s = p->reconnect_limit_s;
+    to->allow_unfenced = p->allow_unfenced;
+}
+
+/* A node that comes back gets its quickmigd and its VMs at the same time.
+ * Without that the guest would be paused until Pacemaker calls migrate_from,
+ * and meanwhile it runs on.  Where this node has none either, nobody is waited
+ * for. */
+static bool
+await_daemon(qm_engine *e, const qm_node *target, GError **error)
+{
+    int64_t until = qm__deadline_in(DAEMON_AT_MOST);
+
+    while (!qm__hints_has_daemon(e->hints, target->id) &&
+           qm__hints_has_daemon(e->hints, qm__cluster_self(e->cluster)->id) &&
+           !qm__passed(until)) {
+        if (!may_wait(e, error))
+            return false;
+        g_usleep(DAEMON_EVERY);
+    }
+    return true;
+}
+
+static bool
+invite_target(qm_engine *e, const qm_node *target, GError **error)
+{
+    qm_offer offer = {
+        .timeout_ms = (uint32_t) (qm__remaining(e->t.end) / QM_MS),
+    };
+
+    if (!await_daemon(e, target, error))
+        return false;
+    if (!qm__hints_has_daemon(e->hints, target->id)) {
+        qm__engine_report(e, "target",
+                          "no quickmigd on %s: it restores the VM once the "
+                          "state is saved completely",
+                          target->name);
+        return qm__engine_target_has_key(e, target, error) &&
+               qm__transport_may_pause(e, "the destination has no quickmigd",
+                                       error) &&
+               qm__hints_check(e->hints, error);
+    }
+    if (!qm__engine_key_mark(e, offer.key_mark, error))
+        return false;
+    tell_params(&e->params, &offer.params);
+    qm__hints_offer(e->hints, &offer);
+    QM_CRASH_POINT("offered");
+    return await_target(e, target, error);
+}
+
+/* The offer stands if the vault is used after all. */
+static bool
+agree(qm_engine *e, const qm_node *target, GError **error)
+{
+    qm_job *job = qm__hints_job(e->hints);
+    GError *why = NULL;
+
+    if (e->transport->accepted == NULL || e->transport->accepted(e, &why))
+        return true;
+    if (!fall_back(e, target, &why)) {
+        e->transport = NULL; /* there is nothing left to try */
+        g_propagate_error(error, why);
+        return false;
+    }
+    g_error_free(why);
+    job->direct = e->transport->flag;
+    job->live = e->copy == QM_COPY_LIVE;
+    return true;
+}
+
+/* --- the move ------------------------------------------------------------ */
+
+static bool
+try_save(qm_engine *e, const qm_node *target, GError **error)
+{
+    bool queues;
+
+    if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, true, error) ||
+        (e->transport == NULL &&
+         !use_transport(
+             e, qm__transport_of(qm__params_transport(&e->params)->flag),
+             target, error)))
+        return false;
+    open_hints(e, target);
+    qm__hints_job(e->hints)->resets = qm__files_get_reset(e);
+    queues = qm__engine_has_queues(e);
+    if ((queues && !qm__engine_target_knows(e, target, error)) ||
+        !invite_target(e, target, error) || !agree(e, target, error) ||
+        !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error))
+        return false;
+    /* The target may be lost after the commit, and any other node be asked. */
+    if (queues)
+        qm__disks_bar(e);
+    qm__fingerprint_hand_over(e);
+    return qm__engine_save(e, target, e->t.work, error);
+}
+
+/* It wrote more than was to be expected: a copy that goes over its memory once
+ * fits in any case. */
+static bool
+was_too_much(qm_engine *e, const GError *why)
+{
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE) ||
+        e->copy != QM_COPY_LIVE || e->record.state != QM_STATE_RUNNING ||
+        e->params.keep_downtime_limit)
+        return false;
+    qm__engine_report(e, "mode", "%s: quick instead", why->message);
+    e->params.mode = QM_MODE_QUICK;
+    return true;
+}
+
+/* May there be another try after @why? */
+static bool
+try_again(qm_engine *e, const qm_node *target, GError **why)
+{
+    unsigned tries = G_MAXUINT; /* libvirt's refusal is the move's end */
+
+    if (e->transport != NULL && e->transport->fallback != NULL &&
+        !qm__is_lost(*why))
+        return fall_back(e, target, why);
+    e->transport = NULL;
+    return !e->precopy &&
+           (was_too_much(e, *why) ||
+            qm__engine_save_again(e, *why, e->t.storage, &tries));
+}
+
+/* Each try is a move of its own to the target: another image. */
+static bool
+save_for(qm_engine *e, const qm_node *target, GError **error)
+{
+    GError *why = NULL;
+
+    while (!try_save(e, target, &why)) {
+        if (!try_again(e, target, &why)) {
+            g_propagate_error(error, why);
+            return false;
+        }
+        if (e->hints != NULL)
+            qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
+        g_clear_pointer(&e->hints, qm__hints_free);
+        g_clear_error(&why);
+    }
+    return true;
+}
+
+static bool
+move_marked(qm_engine *e, const char *target, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    qm_node node;
+    bool done;
+
+    if (!qm__engine_mark(e, error) || !is_done(e, &done, error))
+        return false;
+    if (done)
+        return qm__engine_clear(e, e->t.end, error);
+    if (!qm__cluster_node(e->cluster, target, &node, error))
+        return false;
+    if (preflight(e, &node, &why) && save_for(e, &node, &why)) {
+        qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
+        return true;
+    }
+    if (e->record.state == QM_STATE_RUNNING)
+        qm__disks_unbar(e);
+    /* quickmig move waits for the reason.  The next image's ID would make the
+     * next migration look as if it had failed already. */
+    if (e->hints == NULL) {
+        open_hints(e, &node);
+        qm__hints_job(e->hints)->image_id = 0;
+    }
+    qm__hints_phase(e->hints,
+                    g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED)
+                        ? QM_PHASE_CANCELLED
+                        : QM_PHASE_FAILED,
+                    why->message);
+    return qm__propagate(error, &why);
+}
+
+/* A VM that stays needs its room again. */
+static bool
+move_locked(qm_engine *e, const char *target, GError **error)
+{
+    qm__room_use(qm__engine_uuid(e));
+    if (move_marked(e, target, error))
+        return true;
+    qm__room_keep(qm__engine_uuid(e));
+    return false;
+}
+
+bool
+qm__engine_migrate_to(qm_engine *e, const char *target, GError **error)
+{
+    e->give_way = e->scheduled ? qm__migration_give_way : NULL;
+    /* A worker that has copied most of it already comes to the end now; one
+     * for another target is in the way. */
+    if (qm__worker_go(qm__engine_uuid(e), target, e->params.image_secret))
+        qm__engine_report(e, "precopy", "told to finish the copy");
+    else
+        (void) qm__worker_reap(qm__engine_uuid(e), 0);
+    if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error) ||
+        !move_locked(e, target, error))
+        return false;
+    qm__engine_done(e);
+    qm__local_remove(qm_vault_get_url(e->vault));
+    QM_CRASH_POINT("note-removed");
+    return true;
+}
+
+bool
+qm__engine_precopy(qm_engine *e, const char *target, GError **error)
+{
+    bool ok;
+
+    e->precopy = true;
+    if (!qm__engine_lock(e, QM_WORKER_WAIT, qm__engine_call(e, e->t.work),
+                         error))
+        return false;
+    ok = qm__worker_register(qm__engine_uuid(e), target, e->params.image_secret,
+                             error) &&
+         move_locked(e, target, error);
+    qm__worker_unregister(qm__engine_uuid(e));
+    if (!ok)
+        return false;
+    qm__engine_done(e);
+    qm__local_remove(qm_vault_get_url(e->vault));
+    return true;
+}

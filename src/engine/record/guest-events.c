@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Every loss of memory is a transition to OFF or a cold boot, so none is missed
+ * however briefly the VM is down.  No action fails for an event.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include "base/cause.h"
+#include "engine/state/stop-request.h"
+#include "engine/engine-private.h"
+#include "events/event-log.h"
+#include "guest-events.h"
+
+/* A direct migration's commit says OFF while the destination has the guest. */
+static bool
+had_memory(const qm_record *r)
+{
+    return r->state != QM_STATE_OFF ||
+           qm__cause_of_record(r->cause) == QM_CAUSE_MIGRATED;
+}
+
+/* The record says RUNNING before a boot is tried. */
+static bool
+is_failed_boot(const qm_engine *e, const qm_record *before,
+               const qm_decision *d)
+{
+    g_autofree char *unfinished = qm__marker_get(qm__engine_uuid(e));
+
+    return d->next.state == QM_STATE_OFF && qm__same(unfinished, "start") &&
+           (qm__cause_of_record(before->cause) == QM_CAUSE_BOOTED ||
+            qm__cause_of_record(d->next.cause) == QM_CAUSE_BOOT_FAILED);
+}
+
+static bool
+was_wanted(qm_engine *e)
+{
+    return qm__local_failure_age(qm__engine_uuid(e)) == 0 &&
+           ((qm__same(e->action, "stop") &&
+             e->params.stop_action != QM_STOP_SAVE) ||
+            e->params.stays_off || qm__stop_request_apply(e));
+}
+
+static char *
+blind_stop_detail(uint64_t generation)
+{
+    return g_strdup_printf("without its vault, in generation %" PRIu64,
+                           generation);
+}
+
+void
+qm__engine_record_blind_stop(const qm_engine *e, uint64_t generation)
+{
+    g_autofree char *detail = blind_stop_detail(generation);
+
+    if (e->scheduled && e->params.stop_action != QM_STOP_SAVE)
+        (void) qm__ev_post(QM_EV_VM_STOPPED, e->resource, NULL, detail);
+}
+
+static bool
+was_stopped_blind(const qm_engine *e, const qm_record *before)
+{
+    g_autofree char *detail = blind_stop_detail(before->generation);
+    g_autoptr(GPtrArray) log = qm__ev_log_load();
+
+    QM_EACH_IN (const qm_ev, ev, log)
+        if (ev->type == QM_EV_VM_STOPPED &&
+            qm__same(ev->subject, e->resource) && qm__same(ev->detail, detail))
+            return true;
+    return false;
+}
+
+void
+qm__engine_record_end(qm_engine *e, const qm_record *before,
+                      const qm_decision *d)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+    bool boot = d->row->action == QM_ACTION_COLD_BOOT;
+    bool ran =
+        before->state == QM_STATE_RUNNING || before->state == QM_STATE_SAVING;
+
+    if ((!e->scheduled && !e->precopy) || !had_memory(before) ||
+        (!boot && d->next.state != QM_STATE_OFF) ||
+        is_failed_boot(e, before, d) || was_stopped_blind(e, before))
+        return;
+    if (!ran || qm_lifecycle_owner(before, self, false) != QM_OWNER_SELF) {
+        e->failed_over = ran && before->owner.id != self->id;
+        (void) qm__ev_post(QM_EV_VM_LOST, e->resource,
+                           ran ? before->owner.name : NULL,
+                           ran ? NULL : "its memory could not be restored");
+        return;
+    }
+    /* A start in the background finds the record of its first attempt. */
+    if (boot ? !e->background : !was_wanted(e))
+        (void) qm__ev_post(QM_EV_VM_CRASHED, e->resource, self->name,
+                           d->row->event == QM_EVENT_POWERED_OFF ? d->next.cause
+                                                                 : NULL);
+}
+
+void
+qm__engine_record_boot(const qm_engine *e)
+{
+    if (e->scheduled)
+        (void) qm__ev_post(
+            e->failed_over ? QM_EV_VM_FAILED_OVER : QM_EV_VM_BOOTED,
+            e->resource, qm__cluster_self(e->cluster)->name, NULL);
+}

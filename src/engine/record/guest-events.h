@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OUTAGE_GUEST_EVENTS_H
+#define QM_OUTAGE_GUEST_EVENTS_H
+
+/*
+ * The events that only the agent sees for certain: a guest has lost its memory
+ * although nobody asked for that, or is booted.
+ */
+#include "engine/engine.h"
+
+/* After @d was written over @before. */
+void qm__engine_record_end(qm_engine *e, const qm_record *before,
+                           const qm_decision *d);
+void qm__engine_record_boot(const qm_engine *e);
+
+/* The record of that @generation stays RUNNING, although the guest was stopped.
+ */
+void qm__engine_record_blind_stop(const qm_engine *e, uint64_t generation);
+
+#endif

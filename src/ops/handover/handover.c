@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "base/spawn.h"
+#include "base/timeouts.h"
+#include "pacemaker/rest.h"
+#include "handover.h"
+#include "ops/cluster/resource-wait.h"
+#include "pacemaker/probe-history.h"
+
+#define PROGRAM QM_LIBEXECDIR "/quickmig/quickmig-handover"
+#define STEPS   4  /* that it may make, each with all of the time */
+#define MARGIN  60 /* seconds */
+#define CALL    (60 * QM_S)
+
+#define CALM   "quickmig-calm"
+#define CALM_S 60
+
+static qm_handover_state
+parse(const char *text)
+{
+    static const char *const names[] = {
+        [QM_HANDOVER_NOWHERE] = "nowhere",
+        [QM_HANDOVER_PLAIN] = "plain",
+        [QM_HANDOVER_GATED] = "gated",
+        [QM_HANDOVER_SAVED] = "saved",
+    };
+
+    for (size_t i = QM_HANDOVER_NOWHERE; i < G_N_ELEMENTS(names); i++)
+        if (g_str_has_prefix(text, names[i]))
+            return (qm_handover_state) i;
+    return QM_HANDOVER_UNKNOWN;
+}
+
+bool
+qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
+             const char *const *params, qm_handover_plan *plan,
+             qm_handover_state *ret_guest, GError **error)
+{
+    g_autofree char *seconds = g_strdup_printf("%d", ctx->move_timeout);
+    g_autoptr(GPtrArray) argv = g_ptr_array_new();
+    g_autofree char *out = NULL, *err = NULL;
+    int64_t most = (int64_t) STEPS * ctx->move_timeout + MARGIN;
+    int code;
+
+    *ret_guest = QM_HANDOVER_UNKNOWN;
+    g_ptr_array_add(argv, (gpointer) PROGRAM);
+    g_ptr_array_add(argv, (gpointer) action);
+    g_ptr_array_add(argv, (gpointer) resource);
+    g_ptr_array_add(argv, seconds);
+    for (; params != NULL && *params != NULL; params++)
+        g_ptr_array_add(argv, (gpointer) *params);
+    g_ptr_array_add(argv, NULL);
+    if (!qm__spawn((const char *const *) argv->pdata,
+                   qm__deadline_in(most * QM_S), &code, &out, &err, error))
+        return false;
+    *ret_guest = parse(out);
+    if (plan != NULL)
+        plan->pause_us += g_ascii_strtoull(out + strcspn(out, " "), NULL, 10);
+    return code == 0 || qm__refuse(error, "%s", g_strstrip(err));
+}
+
+/* --- its resource -------------------------------------------------------- */
+
+bool
+qm__resource_is_held(const qm_cib *cib, const char *id)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, id);
+
+    return r != NULL && qm__cib_bool(qm__attr(r->meta, "maintenance"), false);
+}
+
+/* Pacemaker never becomes idle while it misses a guest that it may not start,
+ * so a repeated command does not wait for that. */
+bool
+qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
+                  GError **error)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    if (qm__resource_is_held(cib, id))
+        return true;
+    if (!qm__resource_set(id, true, "maintenance", "true", error))
+        return false;
+    if (qm__cluster_await_rest(deadline, error))
+        return true;
+    /* Otherwise the guest would stay unmonitored. */
+    qm__resource_release_or_warn(ctx, id);
+    return false;
+}
+
+bool
+qm__resource_release(const char *id, GError **error)
+{
+    return qm__resource_unset(id, "maintenance", error);
+}
+
+void
+qm__resource_release_or_warn(const qm_op_context *ctx, const char *id)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__resource_release(id, &why))
+        qm__op_warn(ctx,
+                    "Pacemaker does not manage %s until you run: crm_resource "
+                    "--resource %s --meta --delete-parameter maintenance (%s)",
+                    id, id, why->message);
+}
+
+/* While a resource's state is unknown, Pacemaker stops those that depend on it
+ * by a group or constraint.  So all resources are briefly unmanaged, through a
+ * default that expires if this command dies. */
+static bool
+calm_others(GError **error)
+{
+    g_autoptr(GDateTime) now = g_date_time_new_now_utc();
+    g_autoptr(GDateTime) end = g_date_time_add_seconds(now, CALM_S);
+    g_autofree char *text = g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
+    g_autofree char *xml = g_strdup_printf(
+        "<configuration><rsc_defaults><meta_attributes id=\"" CALM "\" "
+        "score=\"1000000\"><rule id=\"" CALM "-rule\" score=\"INFINITY\">"
+        "<date_expression id=\"" CALM "-end\" operation=\"lt\" end=\"%s\"/>"
+        "</rule><nvpair id=\"" CALM "-is-managed\" name=\"is-managed\" "
+        "value=\"false\"/></meta_attributes></rsc_defaults></configuration>",
+        text);
+
+    return qm__cib_apply(xml, error);
+}
+
+bool
+qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
+            const char *node, int64_t deadline, GError **error)
+{
+    const qm_expected_probe sight = {
+        .id = id, .provider = provider, .node = node};
+    g_autoptr(GError) why = NULL;
+    bool ok;
+
+    if (node != NULL && !calm_others(error))
+        return false;
+    ok =
+        qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
+        qm__await_expected(ctx, &sight, deadline, error);
+    if (ok && node != NULL) /* if this fails, quickmigd does it later */
+        (void) qm__probe_duplicates_remove(qm__op_deadline(ctx), NULL);
+    if (node != NULL && !qm__cib_remove("meta_attributes", CALM, &why))
+        qm__op_warn(ctx, "%s; in a minute it ends by itself", why->message);
+    return ok;
+}

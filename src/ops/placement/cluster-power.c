@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Nodes that shut down one after another migrate their VMs to each other.  With
+ * stop-all-resources there is no destination: each VM is saved once, before its
+ * storage stops.  No target-role changes, so the same VMs start afterwards.
+ */
+#include "config.h"
+#include <poll.h>
+#include "cluster-power.h"
+#include "ops/registry.h"
+#include "ops/lookup/resource-defaults.h"
+#include "ops/resource/resource-plan.h"
+#include "ops/status/status.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/rest.h"
+#include "pacemaker/stop-all.h"
+#include "ops/tally.h"
+
+#define POLL_MS 1000
+
+typedef struct {
+    const qm_op_context *ctx;
+    const qm_cluster_power_request *request;
+    qm_snapshot before, now;
+    int64_t deadline;
+    int64_t renew_at; /* a stop with a time must outlast the saves */
+} run;
+
+static bool
+is_left(const run *r, const qm_status_rsc *rsc)
+{
+    if (r->request->stop)
+        return !rsc->fence && rsc->nodes != NULL;
+    return rsc->vm && rsc->managed && !rsc->orphaned &&
+           !qm__same(rsc->target_role, "Stopped") &&
+           (rsc->nodes == NULL || rsc->doing != NULL || rsc->failed);
+}
+
+/* The resources that have not reached the requested state; NULL: none. */
+static char *
+list_left(const run *r)
+{
+    GString *list = g_string_new(NULL);
+
+    QM_EACH (rsc, r->now.monitor->resources)
+        if (is_left(r, rsc))
+            g_string_append_printf(list, "%s%s%s%s%s",
+                                   list->len > 0 ? ", " : "", rsc->id,
+                                   rsc->nodes != NULL ? " on " : "",
+                                   rsc->nodes != NULL ? rsc->nodes->name : "",
+                                   rsc->managed ? "" : " (unmanaged)");
+    return g_string_free(list, list->len == 0);
+}
+
+static unsigned
+count_vms_left(const run *r, const qm_snapshot *s)
+{
+    unsigned left = 0;
+
+    QM_EACH (rsc, s->monitor->resources)
+        left += rsc->vm && is_left(r, rsc);
+    return left;
+}
+
+static bool
+apply(run *r, GError **error)
+{
+    unsigned hold = r->request->hold_s;
+
+    r->renew_at = hold > 0 ? qm__deadline_in(hold * QM_S / 2) : INT64_MAX;
+    return r->request->stop
+               ? qm__stop_all_set(hold, qm__op_deadline(r->ctx), error)
+               : qm__stop_all_clear(qm__op_deadline(r->ctx), error);
+}
+
+/* The host is about to lose power, so one failed query must not end the wait.
+ * @ret_idle: Pacemaker will do no more. */
+static bool
+poll_cluster(run *r, bool *ret_idle, GError **error)
+{
+    for (int tries = 3; tries > 0; tries--) {
+        GError **why = tries == 1 ? error : NULL;
+
+        qm__snapshot_clear(&r->now);
+        if ((!qm__passed(r->renew_at) || apply(r, why)) &&
+            qm__cluster_rests(NULL, qm__op_deadline(r->ctx), ret_idle, why) &&
+            qm__snapshot_read(r->ctx, &r->now, why))
+            return true;
+        (void) poll(NULL, 0, POLL_MS); /* a sleep: no descriptors */
+    }
+    return false;
+}
+
+static bool
+await_all(run *r, GError **error)
+{
+    g_autofree char *reported = NULL;
+    bool stop = r->request->stop, idle, was_idle = false;
+    qm_tally tally = qm__tally_new(count_vms_left(r, &r->before));
+
+    while (poll_cluster(r, &idle, error)) {
+        g_autofree char *left = list_left(r);
+        g_autoptr(qm_blocker) b =
+            qm__blocker_of_cluster(r->now.cib, r->now.monitor);
+
+        if (left == NULL)
+            return true;
+        if (!stop && b != NULL && !qm__blocker_is_transient(b))
+            return qm__refuse(error, "the VMs cannot start yet: %s. Fix: %s",
+                              b->text, b->fix);
+        if (idle && was_idle && r->now.monitor->dc)
+            return qm__refuse(error, "not %s: %s; see quickmig status",
+                              stop ? "stopped" : "started", left);
+        if (qm__op_cancelled(r->ctx) || qm__passed(r->deadline))
+            return qm__fail(
+                error,
+                qm__passed(r->deadline) ? QM_ERROR_TIMEOUT : QM_ERROR_CANCELLED,
+                "no longer waiting for %s; Pacemaker continues", left);
+        if (!qm__same(left, reported))
+            qm__op_progress(r->ctx, "%s %s", stop ? "stopping" : "starting",
+                            left);
+        g_free(reported);
+        reported = g_steal_pointer(&left);
+        qm__tally_show(&tally, r->ctx,
+                       tally.total -
+                           MIN(count_vms_left(r, &r->now), tally.total));
+        was_idle = idle;
+        if (idle)
+            (void) poll(NULL, 0, POLL_MS); /* a sleep: no descriptors */
+        else
+            qm__cluster_await_news(r->deadline);
+    }
+    return false;
+}
+
+static bool
+may_stop(const run *r, GError **error)
+{
+    if (r->before.monitor->maintenance)
+        return qm__refuse(
+            error,
+            "the cluster is in maintenance mode, so Pacemaker stops nothing");
+    return qm__op_confirm(r->ctx,
+                          "Stop all VMs and other resources of the cluster?") ==
+               QM_ANSWER_YES ||
+           qm__refuse(error, "nothing was stopped: confirm it, or use --yes");
+}
+
+static bool
+begin(run *r, GError **error)
+{
+    uint64_t memory = 0;
+
+    if (!qm__snapshot_read(r->ctx, &r->before, error) ||
+        (r->request->stop && !may_stop(r, error)))
+        return false;
+    QM_EACH (rsc, r->before.cib->primitives)
+        memory += rsc->vm ? qm__cib_vm_memory(r->before.cib, rsc->id) : 0;
+    r->deadline =
+        qm__deadline_in(qm__move_time(r->ctx->move_timeout, memory, 0) * QM_S);
+    qm__op_begin_changes(r->ctx);
+    return apply(r, error);
+}
+
+static void
+clear_vm(gpointer data)
+{
+    g_free(((qm_cluster_power_vm *) data)->resource);
+    g_free(((qm_cluster_power_vm *) data)->node);
+}
+
+static const char *
+node_in(const qm_snapshot *s, const char *resource)
+{
+    const qm_status_rsc *rsc = qm__status_primitive(s->monitor, resource);
+
+    return rsc != NULL && rsc->nodes != NULL ? rsc->nodes->name : NULL;
+}
+
+static GArray *
+list_vms(const run *r, GPtrArray *reports)
+{
+    GArray *vms = g_array_new(FALSE, FALSE, sizeof(qm_cluster_power_vm));
+
+    g_array_set_clear_func(vms, clear_vm);
+    qm__vm_reports_read(r->ctx, reports);
+    QM_EACH_IN (const qm_vm_report, report, reports) {
+        const char *id = report->target->resource;
+        qm_cluster_power_vm vm = {
+            g_strdup(id), g_strdup(node_in(&r->now, id)),
+            report->error == NULL ? qm_state_name(report->record.state) : NULL};
+
+        if (r->request->stop && vm.state != NULL &&
+            report->record.state == QM_STATE_OFF &&
+            node_in(&r->before, id) != NULL &&
+            qm__vm_params(report->target)->stop_action == QM_STOP_SAVE)
+            qm__op_warn(r->ctx, "%s: its memory was NOT saved: %s", id,
+                        report->cause);
+        g_array_append_val(vms, vm);
+    }
+    return vms;
+}
+
+bool
+qm__op_cluster_power(const qm_op_context *ctx,
+                     const qm_cluster_power_request *request, GArray **ret_vms,
+                     GError **error)
+{
+    g_autoptr(qm_op_entry) entry =
+        qm__op_register(request->stop ? "cluster stop" : "cluster start", NULL);
+    g_autoptr(GPtrArray) reports = NULL;
+    run r = {.ctx = ctx, .request = request};
+    /* The time counts from the end of the last save. */
+    bool ok = begin(&r, error) && await_all(&r, error) &&
+              (request->hold_s == 0 || apply(&r, error)) &&
+              qm__vm_reports_all(ctx, &reports, error);
+
+    if (ok)
+        *ret_vms = list_vms(&r, reports);
+    qm__snapshot_clear(&r.before);
+    qm__snapshot_clear(&r.now);
+    return ok;
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_FORECAST_H
+#define QM_OPS_FORECAST_H
+
+/*
+ * Predicts a VM's migrations from the nodes' published facts
+ * (pacemaker/model/published.h), its vault and its earlier migrations.
+ */
+#include "ops/op.h"
+#include "pacemaker/carrier.h"
+#include "domain/needs.h"
+#include "ops/move/guest-load.h"
+#include "ops/plan/planning.h"
+#include "ops/lookup/vm-report.h"
+#include "pacemaker/model/published.h"
+
+typedef struct {
+    qm_told *told;
+    qm_rating_rules rules;
+    /* of one VM; NULL and 0 if none was named */
+    qm_vm_ref *target;
+    qm_vault_info info;
+    qm_record record;
+    qm_needs *needs;
+    GStrv displays; /* addresses of one host that they listen on */
+    char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
+    char *bound_to;
+    char *mode;                         /* the resource's */
+    const qm_transport_kind *transport; /* that it is configured for */
+    qm_guest_load load;                 /* only if the caller measures it */
+    uint64_t direct_rate;    /* of its last direct migration; 0: none yet */
+    const char *where;       /* node that it runs on; NULL: none */
+    qm_planner *planner;     /* NULL: the VM is no cluster resource */
+    char *next;              /* see qm__move_survey_choose(); NULL: none */
+    GPtrArray *next_effects; /* of a move there; NULL: the VM does not run */
+    uint64_t bytes;          /* of its last image; 0: none yet */
+    uint64_t rate;           /* at which that was written, bytes/s */
+    uint64_t pause_us;       /* of its last move; 0: none yet */
+    uint64_t save_pause_us;  /* what its last save had of that */
+    uint64_t restore_us;     /* that its last restore took */
+    GPtrArray *steps; /* qm_carrier_step: storage that moves with it; or NULL */
+} qm_move_survey;
+
+/* @vm NULL: of the nodes alone. */
+bool
+qm__move_survey_read(const qm_op_context *ctx, const char *vm,
+                     bool with_planner, qm_move_survey *ret, GError **error);
+void qm__move_survey_clear(qm_move_survey *outlook);
+
+/* Finds the node that a move takes if none is named. */
+bool qm__move_survey_choose(qm_move_survey *outlook, GError **error);
+
+/* NULL: there is no VM, it is no cluster resource, or it runs on @node. */
+const qm_rehearsal *
+qm__move_survey_rehearsal(const qm_move_survey *outlook, const char *node);
+/* A node's published facts; NULL: none.  The caller frees. */
+qm_node_facts *
+qm__move_survey_facts(const qm_move_survey *outlook, const char *node);
+/* Rates @node for the VM (or for any VM, if none was named). */
+void qm__move_survey_rate(const qm_move_survey *outlook, const char *node,
+                          const qm_node_facts *facts, qm_rating *ret);
+/* Why it should not run on @node; NULL: no known reason.  @ret_doubt: this is
+ * only a warning. */
+const char *qm__move_survey_obstacle(const qm_move_survey *outlook,
+                                     const char *node, bool *ret_doubt);
+
+/* What a move would be, as far as it was measured. */
+typedef struct {
+    bool quick;     /* its memory is copied once */
+    uint64_t bytes; /* of the image */
+    uint64_t rate;  /* bytes/s */
+    enum { QM_FROM_NOTHING, QM_FROM_LAST, QM_FROM_NODES } from; /* the rate */
+    uint64_t took_us, pause_us;
+    unsigned throttle; /* percent of its CPU time that the guest would lose */
+    bool diverges;     /* even so the copy would not end without a long pause */
+    /* Parts of the pause, when it moves with its storage; else 0. */
+    uint64_t save_us, storage_us, restore_us;
+} qm_forecast;
+
+/* Uses the rates that both nodes published, else the VM's last migration. */
+void qm__forecast_move(const qm_move_survey *outlook, const char *node,
+                       qm_forecast *ret);
+
+#endif

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * All constraints are preferences, so none keeps a VM from running after a
+ * node has failed.  Their scores outweigh the stickiness that protect sets.
+ * A mandatory order would restart a VM whenever its predecessor does.
+ */
+#include "config.h"
+#include <string.h>
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/edit/draft.h"
+#include "pacemaker/simulate/simulation.h"
+#include "policy.h"
+#include "ops/lookup/vm-report.h"
+
+#define HOME_SCORE  "500"
+#define APART_SCORE "-2000"
+
+typedef struct {
+    const qm_policy_request *request;
+    const char *resource;
+    const qm_cib *cib;
+    GStrv apart, after; /* resources */
+} change;
+
+/* The resource that @c keeps apart from @resource; or NULL. */
+static const char *
+partner(const qm_cib_constraint *c, const char *resource)
+{
+    if (c->type != QM_COLOCATION || c->id == NULL ||
+        !g_str_has_prefix(c->id, QM_APART_PREFIX))
+        return NULL;
+    if (qm__same(c->rsc, resource))
+        return c->with_rsc;
+    return qm__same(c->with_rsc, resource) ? c->rsc : NULL;
+}
+
+static bool
+orders(const qm_cib_constraint *c, const char *then)
+{
+    return c->type == QM_ORDER && c->id != NULL && c->first != NULL &&
+           g_str_has_prefix(c->id, QM_ORDER_PREFIX) && qm__same(c->then, then);
+}
+
+bool
+qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
+                GError **error)
+{
+    g_autoptr(GStrvBuilder) apart = g_strv_builder_new();
+    g_autoptr(GStrvBuilder) after = g_strv_builder_new();
+    g_autofree char *home = g_strconcat(QM_HOME_PREFIX, resource, NULL);
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *r;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    r = qm__cib_primitive(cib, resource);
+    ret->priority =
+        r != NULL ? (int) qm__cib_score(qm__cib_meta(cib, r, "priority")) : 0;
+    QM_EACH (c, cib->constraints) {
+        if (qm__same(c->id, home))
+            ret->home = g_strdup(c->node);
+        if (partner(c, resource) != NULL)
+            g_strv_builder_add(apart, partner(c, resource));
+        if (orders(c, resource))
+            g_strv_builder_add(after, c->first);
+    }
+    ret->after = g_strv_builder_end(after);
+    ret->apart = g_strv_builder_end(apart);
+    return true;
+}
+
+/* --- changing ------------------------------------------------------------ */
+
+static void
+edit_apart(qm_draft *d, const change *c)
+{
+    QM_EACH (old, c->cib->constraints)
+        if (partner(old, c->resource) != NULL)
+            qm__draft_drop_constraint(d, old->id);
+    for (char **other = c->apart; *other != NULL; other++) {
+        g_autofree char *id =
+            g_strconcat(QM_APART_PREFIX, c->resource, ".", *other, NULL);
+
+        qm__draft_colocate(d, id, c->resource, *other, APART_SCORE);
+    }
+}
+
+static void
+edit_after(qm_draft *d, const change *c)
+{
+    QM_EACH (old, c->cib->constraints)
+        if (orders(old, c->resource))
+            qm__draft_drop_constraint(d, old->id);
+    for (char **first = c->after; *first != NULL; first++) {
+        g_autofree char *id =
+            g_strconcat(QM_ORDER_PREFIX, *first, ".then.", c->resource, NULL);
+
+        qm__draft_order(d, id, *first, c->resource);
+    }
+}
+
+static void
+edit(qm_draft *d, const change *c)
+{
+    g_autofree char *id = g_strconcat(QM_HOME_PREFIX, c->resource, NULL);
+    const char *home = c->request->home, *priority = c->request->priority;
+
+    if (priority != NULL)
+        qm__draft_set_meta(d, c->resource, "priority",
+                           *priority != '\0' ? priority : NULL);
+    if (home != NULL && *home != '\0')
+        qm__draft_locate(d, id, c->resource, home, HOME_SCORE);
+    else if (home != NULL)
+        qm__draft_drop_constraint(d, id);
+    if (c->request->apart != NULL)
+        edit_apart(d, c);
+    if (c->request->after != NULL)
+        edit_after(d, c);
+}
+
+static bool
+check_effects(const qm_op_context *ctx, const change *c, GError **error)
+{
+    g_autoptr(qm_simulation) s = NULL;
+
+    if (!qm__simulation_new(c->cib, &s, error))
+        return false;
+    edit(qm__simulation_edit(s), c);
+    if (!qm__simulation_run(s, error))
+        return false;
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s)) {
+        g_autofree char *text = qm__effect_text(e);
+
+        if (!c->request->force &&
+            (e->kind == QM_EFFECT_STOP ||
+             (!e->fence &&
+              (e->kind == QM_EFFECT_RESTART || e->kind == QM_EFFECT_MOVE))))
+            return qm__refuse(
+                error, "nothing was changed: %s; --force accepts that", text);
+        if (e->kind != QM_EFFECT_OTHER)
+            qm__op_progress(ctx, "%s", text);
+    }
+    return true;
+}
+
+/* Replaces the names in @vms by those of their resources. */
+static bool
+find_resources(const qm_op_context *ctx, GStrv vms, GError **error)
+{
+    for (; *vms != NULL; vms++) {
+        g_autoptr(qm_vm_ref) ref = NULL;
+
+        if (!qm__vm_ref_find_resource(ctx, *vms, &ref, error))
+            return false;
+        g_free(*vms);
+        *vms = g_steal_pointer(&ref->resource);
+    }
+    return true;
+}
+
+/* Does @c order the start of @then directly after that of @first? */
+static bool
+precedes(const qm_cib_constraint *c, const qm_cib_rsc *first,
+         const qm_cib_rsc *then)
+{
+    if (c->type != QM_ORDER || qm__same(c->first_action, "stop") ||
+        qm__same(c->then_action, "stop"))
+        return false;
+    QM_EACH (a, c->refs)
+        QM_EACH (b, qm__rsc_within(first, a->id) ? a->next : NULL)
+            if (qm__rsc_within(then, b->id) &&
+                (a->set != b->set || a->sequential))
+                return true;
+    return qm__rsc_within(first, c->first) && qm__rsc_within(then, c->then);
+}
+
+/* Adds @first, and all that start after it, to @found. */
+static void
+find_successors(const qm_cib *cib, const qm_cib_rsc *first, GHashTable *found)
+{
+    if (first == NULL || !g_hash_table_add(found, (gpointer) first->id))
+        return;
+    QM_EACH (then, cib->primitives) {
+        bool follows = then->earlier == first;
+
+        QM_EACH (c, cib->constraints)
+            follows = follows || precedes(c, first, then);
+        if (follows)
+            find_successors(cib, then, found);
+    }
+}
+
+/* Pacemaker accepts a cycle, and then starts none of its members. */
+static bool
+check_order(const qm_cib *cib, const change *c, GError **error)
+{
+    g_autoptr(GHashTable) later = g_hash_table_new(g_str_hash, g_str_equal);
+
+    find_successors(cib, qm__cib_primitive(cib, c->resource), later);
+    for (char **first = c->after; *first != NULL; first++)
+        if (g_hash_table_contains(later, *first))
+            return qm__refuse(
+                error,
+                "%s cannot start after %s: the start order would be a cycle",
+                c->resource, *first);
+    return true;
+}
+
+static bool
+check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
+              GError **error)
+{
+    const char *priority = c->request->priority, *home = c->request->home;
+
+    if (priority != NULL && *priority != '\0' &&
+        !g_ascii_string_to_signed(priority, 10, -1000000, 1000000, NULL, NULL))
+        return qm__fail_usage(error,
+                              "set: the priority must be a whole number");
+    if (home != NULL && *home != '\0' && qm__cib_node(cib, home) == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "the cluster has no node %s",
+                        home);
+    if (!find_resources(ctx, c->apart, error) ||
+        !find_resources(ctx, c->after, error))
+        return false;
+    if (g_strv_contains((const char *const *) c->apart, c->resource))
+        return qm__refuse(error, "%s cannot be kept apart from itself",
+                          c->request->vm);
+    return check_order(cib, c, error);
+}
+
+bool
+qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
+                  qm_policy *ret, GError **error)
+{
+    g_auto(GStrv) apart =
+        g_strsplit(request->apart != NULL ? request->apart : "", ",", -1);
+    g_auto(GStrv) after =
+        g_strsplit(request->after != NULL ? request->after : "", ",", -1);
+    g_autoptr(qm_vm_ref) ref = NULL;
+    g_autoptr(qm_draft) d = NULL;
+    change c = {.request = request, .apart = apart, .after = after};
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__vm_ref_find_resource(ctx, request->vm, &ref, error) ||
+        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    c.resource = ref->resource;
+    if (!check_request(ctx, cib, &c, error))
+        return false;
+    c.cib = cib;
+    d = qm__draft_new(cib);
+    edit(d, &c);
+    return (!qm__draft_changed(d) ||
+            (check_effects(ctx, &c, error) && qm__draft_commit(d, error))) &&
+           qm__policy_read(ctx, c.resource, ret, error);
+}
+
+void
+qm__policy_clear(qm_policy *policy)
+{
+    g_free(policy->home);
+    g_strfreev(policy->apart);
+    g_strfreev(policy->after);
+}
