@@ -8,6 +8,7 @@ noinst_LTLIBRARIES += resource-agents/libqmagent.la
 resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/actions.c \
 	resource-agents/agent.h \
+	resource-agents/failure.c \
 	resource-agents/later.c \
 	resource-agents/metadata.c \
 	resource-agents/monitors.h \

@@ -24,10 +24,13 @@ survey_tell_facts(const survey *s)
     g_autofree char *text = qm__facts_to_json(s->view->facts);
     const char *before = qm__told_get(s->told, s->self, QM_TOLD_FACTS, NULL);
     g_autoptr(qm_node_facts) told = qm__facts_published(before);
+    const qm_node_facts *now = s->view->facts;
+    int64_t age = survey_facts_age(s->dir);
 
     if (g_strcmp0(before, text) == 0 ||
-        (told != NULL && !qm__facts_worth_telling(told, s->view->facts,
-                                                  survey_facts_age(s->dir))))
+        (told != NULL && (!qm__facts_worth_telling(told, now, age) ||
+                          (qm__attr_batch_is_empty(s->batch) &&
+                           qm__facts_can_wait(told, now, age)))))
         return false;
     survey_tell(s, QM_TOLD_FACTS, NULL, text);
     return true;

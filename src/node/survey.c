@@ -53,7 +53,6 @@ publish(const survey *s)
     (void) qm__attr_batch_apply(s->batch, s->deadline);
 }
 
-/* First of all: it is quick, and the VMs of a starting cluster wait for it. */
 static void
 spread(survey *s)
 {
@@ -253,12 +252,12 @@ report(survey *s)
     survey_network(s->dir, s->view->facts);
     log_uplinks(s);
     survey_tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
-    new_facts = survey_tell_facts(s);
     steady(s);
     if (s->view->cpu != NULL)
         survey_tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
     s->rehearsals = survey_rehearsals(s);
     survey_tell_verdicts(s);
+    new_facts = survey_tell_facts(s);
     if (qm__attr_batch_apply(s->batch, s->deadline) && new_facts)
         survey_facts_told(s->dir);
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);

@@ -209,6 +209,16 @@ qm__facts_worth_telling(const qm_node_facts *told, const qm_node_facts *now,
     return age >= SELDOM && strcmp(before, after) != 0;
 }
 
+bool
+qm__facts_can_wait(const qm_node_facts *told, const qm_node_facts *now,
+                   int64_t age)
+{
+    return !is_other_host(told, now) && !is_first_rate(told, now) &&
+           !is_memory_step(told, now) &&
+           (age < SELDOM ||
+            abs((int) told->load - (int) now->load) < LOAD_STEP);
+}
+
 qm_node_facts *
 qm__facts_published(const char *text)
 {

@@ -59,6 +59,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_node_facts, qm__facts_free)
  * minutes. */
 bool qm__facts_worth_telling(const qm_node_facts *told,
                              const qm_node_facts *now, int64_t age);
+/* If so, can it wait until other attributes change?  A step of the load waits
+ * ten minutes at most. */
+bool qm__facts_can_wait(const qm_node_facts *told, const qm_node_facts *now,
+                        int64_t age);
 /* The free memory that opinions of VMs go by: as @told (NULL: never) until it
  * is a step away.  They name it, and it is another one at each look. */
 uint64_t

@@ -18,8 +18,8 @@ src/base/io-helper.c
 src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
-src/engine/data/data-job.c
 src/engine/access/iscsi/gate-start.c
+src/engine/data/data-job.c
 src/engine/state/worker.c
 src/node/main.c
 src/node/moves.c

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "unit.h"
 #include "engine/engine-private.h"
+#include "pacemaker/model/cib-model.h"
 
 #define VAULT "/vm/vault"
 #define MOUNT(id, directory)                                                   \
@@ -29,20 +30,20 @@ static const char *cib;                   /* NULL: it cannot be read */
 static bool shared;                       /* the vault is on NFS, say */
 static unsigned asked, looks, mounted_at; /* look; 0: never */
 
-bool __wrap_qm__cib_query(int64_t deadline, char **ret_xml, GError **error);
+bool
+__wrap_qm__cib_load_without_vms(int64_t deadline, qm_cib **ret, GError **error);
 bool __wrap_qm__state_is_shared(const char *path);
 bool __wrap_qm__is_mounted(const char *directory, const char *table);
 
 bool
-__wrap_qm__cib_query(int64_t deadline, char **ret_xml, GError **error)
+__wrap_qm__cib_load_without_vms(int64_t deadline, qm_cib **ret, GError **error)
 {
     asked++;
     if (cib == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "no configuration");
         return false;
     }
-    *ret_xml = g_strdup(cib);
-    return true;
+    return qm__cib_parse(cib, ret, error);
 }
 
 bool

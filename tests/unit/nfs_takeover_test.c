@@ -27,7 +27,8 @@ static scenario now;
 static int64_t fenced_us;
 static unsigned ended;
 
-MOCK(bool, qm__cib_load, int64_t deadline, qm_cib **ret, GError **error)
+MOCK(bool, qm__cib_load_without_vms, int64_t deadline, qm_cib **ret,
+     GError **error)
 {
     g_autofree char *xml = g_strdup_printf(
         "<cib><configuration><crm_config><cluster_property_set><nvpair "

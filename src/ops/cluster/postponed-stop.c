@@ -45,6 +45,7 @@ qm__block_is_brief(const qm_op_context *ctx, const char *resource)
 
     if (reason != NULL)
         return qm__cause_of_exit(reason) == QM_CAUSE_GIVES_WAY;
+    qm__read_cache_flush();
     return qm__placement_poll(resource, "", &at, NULL, NULL) && !at.blocked;
 }
 

@@ -53,20 +53,37 @@ concerns_cluster(const GPtrArray *vms)
     return vms->len == 0;
 }
 
+typedef struct {
+    const qm_op_context *ctx;
+    qm_status_result *result;
+} reader;
+
+static gpointer
+read_cluster(gpointer data)
+{
+    const reader *r = data;
+
+    if (concerns_cluster(r->result->vms) &&
+        qm__snapshot_read(r->ctx, &r->result->cluster, NULL))
+        qm__snapshot_add_reports(r->ctx, &r->result->cluster);
+    return NULL;
+}
+
 bool
 qm__op_status(const qm_op_context *ctx, const char *vault, char **names,
               qm_status_result *ret, GError **error)
 {
     g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
+    reader cluster = {ctx, ret};
+    GThread *thread;
 
     ret->vms =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     if (!qm__status_select(ctx, vault, names, ret->vms, error))
         return false;
+    thread = g_thread_new("status", read_cluster, &cluster);
     qm__vm_reports_read(ctx, ret->vms);
-    if (concerns_cluster(ret->vms) &&
-        qm__snapshot_read(ctx, &ret->cluster, NULL))
-        qm__snapshot_add_reports(ctx, &ret->cluster);
+    (void) g_thread_join(thread);
     ret->statuses = qm__vm_statuses_read(ctx, &ret->cluster, ret->vms);
     return true;
 }

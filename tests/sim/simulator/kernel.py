@@ -21,6 +21,7 @@ import time
 DIR = "/run/sim"
 SHARED = "/run/shared"
 TIMERS = 256
+MANY = 50                       # idle threads: too many to scan at each call
 SECOND = 1000000
 CALL_TIME = 20                  # µs
 EPOCH = 1700000000              # must be in the real past, see shim/files.c
@@ -85,6 +86,7 @@ class Threads:
     def __init__(self):
         self.loadavg = os.open("/proc/loadavg", os.O_RDONLY)
         self.known = self.newest()
+        self.parked = set()             # QEMUs and their parents
         self.files = {}                 # thread ID: name: descriptor
 
     def newest(self):
@@ -107,6 +109,7 @@ class Threads:
         return os.pread(fd, 40, 0)
 
     def forget(self, tid):
+        self.parked.discard(tid)
         for fd in self.files.pop(tid).values():
             os.close(fd)
 
@@ -114,7 +117,10 @@ class Threads:
         """A thread that is preempted within wait() also has the state S.
         Reading its system call waits until it has left the run queue."""
         try:
-            state = self.read(tid, "stat").rpartition(b") ")[2][:1]
+            name, _, rest = self.read(tid, "stat").rpartition(b") ")
+            state = rest[:1]
+            if state == b"S" and name.endswith(b"(qemu"):
+                self.parked |= {tid, int(rest.split()[1])}
             if state == b"S" and surely:
                 return self.read(tid, "syscall") != b"running\n"
             return state in b"SZ"
@@ -129,7 +135,9 @@ class Threads:
         switches = context_switches()
         newest = self.newest()
         self.add(newest)
-        if (not all(self.sleeps(tid, surely) for tid in [*self.files][::-1]) or
+        skipped = () if surely or len(self.parked) < MANY else self.parked
+        if (not all(self.sleeps(tid, surely) for tid in [*self.files][::-1]
+                    if tid not in skipped) or
                 switches != context_switches()):
             return False
         self.known = newest
