@@ -55,15 +55,15 @@ run_monitor(const char *resource)
     g_auto(GStrv) environment = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (qm__cluster_given(NULL, qm__deadline_in(CALL), NULL, &given, &why))
-        environment = qm__given_environment(given, resource);
-    if (environment == NULL) {
+    if (!qm__cluster_given(NULL, qm__deadline_in(CALL), NULL, &given, &why)) {
         qm__warning("%s: it has changed, and that waits for its next "
-                    "monitor%s%s",
-                    resource, why != NULL ? ": " : "",
-                    why != NULL ? why->message : "");
+                    "monitor: %s",
+                    resource, why->message);
         return;
     }
+    environment = qm__given_environment(given, resource);
+    if (environment == NULL)
+        return; /* protect creates the resource with its next wave */
     environment =
         g_environ_setenv(environment, "OCF_RESOURCE_INSTANCE", resource, TRUE);
     environment = g_environ_setenv(environment, "OCF_RESKEY_CRM_meta_interval",
