@@ -8,6 +8,7 @@ import time
 from benchlab import Lab
 from full import IDLE, Quickmig
 
+failures = []
 with Lab(daemons=False) as lab:
     cluster = Quickmig(lab, ["n1"] * 10)
     cluster.add_pool()
@@ -20,4 +21,5 @@ with Lab(daemons=False) as lab:
         runs = len(cluster.meter.logged("run", began))
         print(f"shown: ten VMs: {step}: {runs} scheduler runs", flush=True)
         if runs > limit:
-            sys.exit(f"FAIL: the limit is {limit}")
+            failures.append(f"FAIL: {step}: the limit is {limit}")
+sys.exit("\n".join(failures) or None)

@@ -36,8 +36,8 @@ PRIMITIVE = (
     "op start timeout=180s op stop timeout=300s "
     "op monitor interval=30s timeout=60s "
     "op migrate_to timeout=300s op migrate_from timeout=180s\n")
-COLUMNS = ("seconds", "downtime_ms", "silence_ms", "cpu", "scheduler_runs",
-           "cib_reads", "cib_writes", "processes")
+COLUMNS = ("seconds", "per_vm", "downtime_ms", "silence_ms", "cpu",
+           "scheduler_runs", "cib_reads", "cib_writes", "processes")
 
 
 class VirtualDomain:
@@ -60,7 +60,7 @@ class VirtualDomain:
             lab.wait_ticks(vm, 3, 120)
 
     def write_files(self):
-        live_safe = re.search("(?s)<qemu:commandline.*commandline>", (
+        live_safe = re.search("(?s)<qemu:commandline.*commandline>|$", (
             self.lab.lab("vm-xml", "x", "--memory", "32", "--live-safe")))[0]
         for number, vm in enumerate(self.homes, 1):
             path, disk = self.lab.dir / "shared" / vm, f"{SHARED}/{vm}"
@@ -161,6 +161,8 @@ class VirtualDomain:
         step = getattr(self, name)
         figures = (self.evacuate(step) if name in ("drain", "standby")
                    else self.meter.measure(step))
+        if "vms" in figures:            # the sides may place them differently
+            figures["per_vm"] = figures["seconds"] / figures["vms"]
         say(f"{type(self).__name__}, {name}: " + ", ".join(
             f"{key} {value:.2f}" for key, value in figures.items()))
         if timeouts := self.meter.logged("timeout"):
