@@ -7,8 +7,6 @@
 #include "cluster-attributes.h"
 #include "pacemaker/simulate/related.h"
 
-/* Pacemaker fences a node that has this attribute.  Any positive number means
- * true, so an administrator's request is told apart and never withdrawn. */
 /* A node that should be there and is not, a request to fence one, or a failure.
  */
 #define TROUBLE                                                                \
@@ -18,6 +16,8 @@
     "*/*/nvpair[@name='terminate'] or "                                        \
     "lrm/*/*/*[contains(@id, '_last_failure_')]]"
 
+/* Pacemaker fences a node that has this attribute.  Any positive number means
+ * true, so an administrator's request is told apart and never withdrawn. */
 #define TERMINATE "terminate"
 #define OURS      "2"
 

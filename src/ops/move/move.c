@@ -218,13 +218,19 @@ poll_if_due(batch *b)
     b->poll_at = qm__deadline_in(POLL_EVERY + b->slowness);
 }
 
+static bool
+has_work(const batch *b)
+{
+    QM_EACH_ITEM (const qm_mover, v, b->movers)
+        if (is_active(v))
+            return true;
+    return count(b, QM_STAGE_QUEUED) > 0 && !qm__op_cancelled(b->ctx);
+}
+
 static void
 migrate_all(batch *b)
 {
-    while (count(b, QM_STAGE_PRECOPY) + count(b, QM_STAGE_READY) +
-                   count(b, QM_STAGE_FOLLOWED) >
-               0 ||
-           (count(b, QM_STAGE_QUEUED) > 0 && !qm__op_cancelled(b->ctx))) {
+    while (has_work(b)) {
         commit_if_due(b);
         if (b->peer != NULL)
             receive(b);

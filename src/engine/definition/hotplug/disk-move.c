@@ -37,8 +37,6 @@ qm__disk_move_lock(const uint8_t *uuid, qm_lock **ret, GError **error)
            qm__lock_take(path, "the move of a disk", 0, ret, error);
 }
 
-/* --- the guest stays on the old disk ------------------------------------- */
-
 /* --- the guest has the new disk ------------------------------------------ */
 
 /* QEMU connects again when it has to read. */
