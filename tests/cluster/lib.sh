@@ -90,7 +90,7 @@ log_count_exceeds() { # NODE PATTERN N
 any_node() {
     local n
     for n in $NODES; do
-        if on "$n" crm_mon -1 >/dev/null 2>&1; then
+        if on "$n" timeout $((20 * LAB_PATIENCE)) crm_mon -1 >/dev/null 2>&1; then
             echo "$n"
             return
         fi
@@ -196,7 +196,7 @@ cluster_diagnose() {
     local f
     {
         echo "--- cluster"
-        on "$(any_node)" crm_mon -1rf
+        on "$(any_node)" timeout 60 crm_mon -1rf
         for f in "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log; do
             echo "--- $f"
             tail -n 60 "$f"

@@ -17,7 +17,22 @@ lose_locks() {
     lab_wait_until 20 paused_by_disk "$HOST" vm || die "the guest is not paused"
 }
 
-# Monitors run only when a step calls this.
+# quickmigd runs monitors of its own.  None renews the locks while a step prepares its case.
+hold_vm_lock() {
+    on "$HOST" rm -f /run/holder.pid
+    on "$HOST" setsid --fork python3 -c '
+import fcntl, os, pathlib, signal, sys
+lock = open(sys.argv[1], "r+")
+fcntl.lockf(lock, fcntl.LOCK_EX)
+pathlib.Path(sys.argv[2]).write_text(str(os.getpid()))
+signal.pause()' "/run/quickmig/vm/$(on "$HOST" virsh -q domuuid vm)/lock" /run/holder.pid
+    lab_wait_until 10 on "$HOST" test -s /run/holder.pid || die "the lock is not taken"
+}
+
+release_vm_lock() {
+    on "$HOST" pkill --pidfile /run/holder.pid
+}
+
 monitor() {
     agent "$HOST" vm monitor
 }
@@ -48,8 +63,10 @@ step_owner() {
     monitor || die "the monitor failed"
     vm_same_boot vm
     pid=$(on "$HOST" cat /run/libvirt/qemu/vm.pid)
+    hold_vm_lock
     lose_locks
     disk_is_free || die "the locks are not lost"
+    release_vm_lock
     monitor || die "the monitor failed"
     vm_same_boot vm
     is_refused disk_is_free || die "the disk is not locked again"
@@ -61,26 +78,21 @@ step_owner() {
 
 # quickmigd and commands take the VM's lock at any time.
 step_busy() {
-    local holder=/run/holder.pid
+    hold_vm_lock
     lose_locks
-    on "$HOST" setsid --fork python3 -c '
-import fcntl, os, pathlib, signal, sys
-lock = open(sys.argv[1], "r+")
-fcntl.lockf(lock, fcntl.LOCK_EX)
-pathlib.Path(sys.argv[2]).write_text(str(os.getpid()))
-signal.pause()' "/run/quickmig/vm/$(on "$HOST" virsh -q domuuid vm)/lock" $holder
-    lab_wait_until 10 on "$HOST" test -s $holder || die "the lock is not taken"
     monitor || die "the monitor fails while another action has the lock"
     expect_no_renewal
-    on "$HOST" pkill --pidfile $holder
+    release_vm_lock
     monitor || die "the monitor failed"
     vm_same_boot vm
 }
 
 step_other_writer() {
+    hold_vm_lock
     lose_locks
     on "$OTHER" qemu-nbd --fork --pid-file /run/writer.pid -k /run/writer -f raw \
         "$SHARED/vm.img"
+    release_vm_lock
     monitor || die "the monitor failed"
     paused_by_disk "$HOST" vm || die "the guest runs beside another writer"
     expect_no_renewal
@@ -145,10 +157,12 @@ has_no_quorum() {
 # The old owner's Pacemaker is held up, so that it does not stop the guest first.
 step_false_fencing() {
     on "$HOST" pkill -STOP -x 'pacemakerd|pacemaker-execd'
+    hold_vm_lock
     lose_locks
     lab fencing fail
     lab cut "$HOST" cluster
     lab_wait_until 30 has_no_quorum || die "$HOST keeps its quorum"
+    release_vm_lock
     monitor || true
     expect_no_renewal
     lab fencing lie
