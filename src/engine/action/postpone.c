@@ -236,6 +236,33 @@ postpone_for_disk(qm_engine *e, GError **error)
            postpone(e, &vm, "", "one of its disks is unreachable", error);
 }
 
+/* The kernel may hold writes of a QEMU that has ended.  Its image locks usually
+ * keep other nodes away until the server has those writes, or rejects them. */
+static bool
+await_unlocked_files(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    qm_local vm;
+
+    if (!qm__engine_identify(e, &vm) || vm.generation == 0)
+        return true;
+    while ((hung = qm__outage_without_locks(e->params.vault)) != NULL) {
+        if (!qm__engine_is_patient(e) &&
+            (e->cluster != NULL ||
+             qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster,
+                              NULL)) &&
+            postpone_for_server(e, &vm, hung, error))
+            return false;
+        if (!qm__poll_again(2 * POLL, e->t.work))
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "%s has no locks and does not respond, so the "
+                            "guest's writes may still arrive",
+                            hung->dir);
+        g_clear_pointer(&hung, qm__mount_unref);
+    }
+    return true;
+}
+
 bool
 qm__stop_await_disks(qm_engine *e, GError **error)
 {
@@ -244,7 +271,7 @@ qm__stop_await_disks(qm_engine *e, GError **error)
             return !postpone_for_disk(e, error);
         g_usleep(POLL);
     }
-    return true;
+    return await_unlocked_files(e, error);
 }
 
 bool

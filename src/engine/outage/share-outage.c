@@ -90,7 +90,7 @@ qm__guest_mounts_are_healthy(const uint8_t *uuid)
 
 /* A QEMU that is starting or exiting waits for files that it does not list. */
 static qm_mount *
-outage_of_definition(const char *vault)
+find_for_definition(const char *vault, qm_mount *(*check)(const char *path))
 {
     g_autoptr(qm_definition) d = qm__definition_find(vault, NULL);
     g_autoptr(GPtrArray) disks = NULL;
@@ -99,7 +99,7 @@ outage_of_definition(const char *vault)
     if (d == NULL || !qm__sources_read(d->xml, &disks, NULL))
         return NULL;
     for (guint i = 0; i < disks->len && hung == NULL; i++)
-        hung = outage_at(((const qm_disk *) disks->pdata[i])->source);
+        hung = check(((const qm_disk *) disks->pdata[i])->source);
     return hung;
 }
 
@@ -110,7 +110,7 @@ qm__outage_of_vm(const uint8_t *uuid, const char *vault)
 
     if (hung == NULL)
         hung = outage_at(vault);
-    return hung != NULL ? hung : outage_of_definition(vault);
+    return hung != NULL ? hung : find_for_definition(vault, outage_at);
 }
 
 /* QEMU also writes logs and backups, and a definition also has CD-ROMs. */
@@ -119,7 +119,22 @@ qm__outage_of_disks(const uint8_t *uuid, const char *vault)
 {
     g_autoptr(qm_mount) written = find_for_guest(uuid, true, outage_at);
 
-    return written != NULL ? outage_of_definition(vault) : NULL;
+    return written != NULL ? find_for_definition(vault, outage_at) : NULL;
+}
+
+static qm_mount *
+outage_without_locks_at(const char *path)
+{
+    g_autofree char *mount = NULL;
+
+    return qm__fs_locks_at(path, NULL, &mount) == QM_LOCKS_OWN ? outage_at(path)
+                                                               : NULL;
+}
+
+qm_mount *
+qm__outage_without_locks(const char *vault)
+{
+    return find_for_definition(vault, outage_without_locks_at);
 }
 
 qm_mount *

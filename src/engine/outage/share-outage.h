@@ -44,4 +44,8 @@ bool qm__engine_is_stalled(qm_engine *e, const GError *why);
 /* Like qm__engine_vouched(), but only if libvirt confirms it. */
 bool qm__engine_is_live(qm_engine *e, GError **error);
 
+/* A hanging mount of the VM's disks whose server knows nothing of QEMU's locks.
+ */
+qm_mount *qm__outage_without_locks(const char *vault);
+
 #endif

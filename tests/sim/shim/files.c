@@ -7,6 +7,7 @@
  */
 #undef _FORTIFY_SOURCE /* its inline functions cannot be replaced */
 #include "config.h"
+#include <mntent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -236,4 +237,13 @@ statfs(const char *path, struct statfs *ret)
     if (is_shared(AT_FDCWD, path))
         ret->f_type = NFS_SUPER_MAGIC;
     return 0;
+}
+
+/* The C library's own would not pass through open(). */
+FILE *
+setmntent(const char *name, const char *mode)
+{
+    int fd = open(name, O_RDONLY | O_CLOEXEC);
+
+    return fd >= 0 ? fdopen(fd, "r") : NULL;
 }

@@ -128,6 +128,8 @@ class Availability:
         if verb in COLD_COMMANDS:
             self.may_boot.add(subject)
             self.asked_off.add(subject)
+        if verb == "poweroff" and (guest := self.world.guests.get(subject)):
+            guest.killed.append(guest.latest)
         if verb == "protect":
             self.have_defaults.add(subject)
         self.commands.append(argv)

@@ -18,6 +18,7 @@ class Guest:
         self.world, self.name = world, name
         self.runs_in = None             # a Qemu
         self.latest = None              # the Qemu that ran it last
+        self.killed = []                # Qemus, by a crash or a poweroff
         self.boots = 0
         self.broken_on = ()             # nodes where its QEMU does not start
         self.pieces = 8                 # of memory: more than a pipe holds
@@ -27,8 +28,10 @@ class Guest:
         return self.runs_in.node.name if self.runs_in else None
 
     def deliver(self, qemu):
-        """The kernel sends a queued write even after QEMU has exited."""
-        if self.latest.node is not qemu.node:
+        """The kernel sends a queued write even after QEMU has exited.  The
+        server's locks count only if quickmig has not chosen that exit."""
+        if (self.latest.node is not qemu.node and
+                not (qemu in self.killed and qemu.node.has_locks)):
             raise Failure(f"a late write of {self.name} arrives from "
                           f"{qemu.node.name}")
 

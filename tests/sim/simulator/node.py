@@ -98,6 +98,7 @@ class Node:
         self.jobs = []
         self.alarms = {}
         self.cut = False                # off the shared storage
+        self.has_locks = True           # its mount of that
         self.queued = {}                # writes meanwhile; Guest: its Qemu
 
     @property

@@ -205,6 +205,7 @@ class Steps:
         if name in self.world.nodes:
             self.world.power_off(self.world.nodes[name])
         elif qemu := self.world.guest(name).runs_in:
+            qemu.guest.killed.append(qemu)
             qemu.process.kill()
 
     def do_boot(self, name):
@@ -219,6 +220,11 @@ class Steps:
     def do_cut(self, *names):
         for name in names:
             self.world.nodes[name].set_cut(True)
+
+    def do_nolock(self, name):
+        node = self.world.nodes[name]
+        node.has_locks = False
+        node.set_proc("self/mounts", f"server:/vms {SHARED} nfs nolock 0 0\n")
 
     def do_reconnect(self, *names):
         for name in names:
