@@ -45,7 +45,7 @@ groups:
       - alert: QuickmigBackupFailed
         expr: max by (resource) (quickmig_vm_backup_failed) == 1
       - alert: QuickmigBackupOld
-        expr: time() - (max by (resource) (quickmig_vm_backup_timestamp_seconds) > 0) > 2 * 86400
+        expr: min by (resource) (quickmig_vm_backup_overdue) == 1
       - alert: QuickmigRestoreFailed
         expr: max by (resource) (quickmig_vm_failed_restores) > 0
       # After a crash or failover (from RUNNING), or with an unusable saved state.

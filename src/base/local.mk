@@ -38,6 +38,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/mount-probe.h \
 	src/base/mounts.c \
 	src/base/mounts.h \
+	src/base/pace.c \
+	src/base/pace.h \
 	src/base/patience.c \
 	src/base/patience.h \
 	src/base/plain.c \
@@ -80,3 +82,6 @@ src_libqmvault_la_SOURCES += \
 if CRASH_POINTS
 src_libqmvault_la_SOURCES += src/base/crash.c
 endif
+
+# libquickmig does not link json-glib.
+src_libqmcore_la_SOURCES += src/base/json-walk.c src/base/json-walk.h

@@ -19,9 +19,11 @@
 #include "fail.h"
 #include "spawn.h"
 #include "timeouts.h"
+#include "pace.h"
 
 /* Bytes of one stream.  Pacemaker's state of 1000 VMs on 32 nodes is 17 MiB. */
 #define OUTPUT_MAX    ((gsize) 128 * 1024 * 1024)
+#define PACE_EVERY    (50 * QM_MS)
 #define REAP_POLL_MIN (1 * QM_MS)
 #define REAP_POLL_MAX (20 * QM_MS)
 
@@ -183,23 +185,16 @@ finish(const char *name, pid_t pid, bool collected, int64_t deadline,
     return true;
 }
 
-bool
-qm__spawn(const char *const *argv, int64_t deadline, int *ret_exit,
-          char **ret_out, char **ret_err, GError **error)
-{
-    return qm__spawn_fed(argv, NULL, deadline, ret_exit, ret_out, ret_err,
-                         error);
-}
-
-bool
-qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
-              int *ret_exit, char **ret_out, char **ret_err, GError **error)
+static bool
+run(const char *const *argv, const char *input, GSpawnChildSetupFunc setup,
+    int64_t deadline, int *ret_exit, char **ret_out, char **ret_err,
+    GError **error)
 {
     stream streams[2] = {{.fd = -1}, {.fd = -1}};
     bool ok, collected;
     pid_t pid;
 
-    if (!start(argv, input, NULL, &pid, streams, error))
+    if (!start(argv, input, setup, &pid, streams, error))
         return false;
     for (int i = 0; i < 2; i++)
         streams[i].text = g_string_new(NULL);
@@ -216,6 +211,21 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
     return ok;
 }
 
+bool
+qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
+              int *ret_exit, char **ret_out, char **ret_err, GError **error)
+{
+    return run(argv, input, NULL, deadline, ret_exit, ret_out, ret_err, error);
+}
+
+bool
+qm__spawn(const char *const *argv, int64_t deadline, int *ret_exit,
+          char **ret_out, char **ret_err, GError **error)
+{
+    return qm__spawn_fed(argv, NULL, deadline, ret_exit, ret_out, ret_err,
+                         error);
+}
+
 static void
 tie_to_parent(void *unused)
 {
@@ -225,17 +235,50 @@ tie_to_parent(void *unused)
 }
 
 bool
-qm__spawn_polled(const char *const *argv, qm_spawn_poll keep_going,
-                 void *opaque, int *ret_exit, char **ret_output, GError **error)
+qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
+               char **ret_out, char **ret_err, GError **error)
+{
+    return run(argv, NULL, tie_to_parent, deadline, ret_exit, ret_out, ret_err,
+               error);
+}
+
+/* Half a second of collect().  The program is stopped while it is ahead of its
+ * limit, and what it has written last is waited for, too. */
+static bool
+collect_paced(stream streams[2], pid_t pid, qm_pace *pace)
+{
+    int64_t until = qm__deadline_in(QM_S / 2);
+
+    if (pace->rate == 0)
+        return collect(streams, until);
+    while (!qm__passed(until)) {
+        bool ended = collect(streams, qm__deadline_in(PACE_EVERY));
+        bool ahead =
+            qm__pace_is_ahead(pace, qm__bytes_written_by(pid), qm__now());
+
+        (void) kill(-pid, ahead ? SIGSTOP : SIGCONT);
+        if (ended && !ahead)
+            return true;
+        if (ended)
+            g_usleep(PACE_EVERY);
+    }
+    return false;
+}
+
+bool
+qm__spawn_polled(const char *const *argv, uint64_t rate,
+                 qm_spawn_poll keep_going, void *opaque, int *ret_exit,
+                 char **ret_output, GError **error)
 {
     g_autoptr(GString) text = g_string_new(NULL);
     stream streams[2] = {{-1, text}, {-1, text}};
+    qm_pace pace = {.rate = rate};
     bool ended;
     pid_t pid;
 
     if (!start(argv, NULL, tie_to_parent, &pid, streams, error))
         return false;
-    while (!(ended = collect(streams, qm__deadline_in(QM_S / 2))) &&
+    while (!(ended = collect_paced(streams, pid, &pace)) &&
            keep_going(opaque, text->str, error))
         if (text->len > OUTPUT_MAX / 64) /* progress bars */
             g_string_erase(text, OUTPUT_MAX / 512, OUTPUT_MAX / 128);

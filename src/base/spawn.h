@@ -21,6 +21,9 @@ bool qm__spawn(const char *const *argv, int64_t deadline, int *ret_exit,
 bool
 qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
               int *ret_exit, char **ret_out, char **ret_err, GError **error);
+/* qm__spawn() for a program that must die with this process. */
+bool qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
+                    char **ret_out, char **ret_err, GError **error);
 /* False, with the error "TOOL: cannot WHAT: TEXT (exit CODE)"; @text: what it
  * printed, may be NULL. */
 bool qm__spawn_failed(const char *tool, const char *what, int code,
@@ -30,9 +33,10 @@ bool qm__spawn_failed(const char *tool, const char *what, int code,
 typedef bool (*qm_spawn_poll)(void *opaque, const char *output, GError **error);
 
 /* For a program that may take hours.  It dies with this process, and creates
- * private files.  @ret_output has both of its streams. */
-bool qm__spawn_polled(const char *const *argv, qm_spawn_poll keep_going,
-                      void *opaque, int *ret_exit, char **ret_output,
-                      GError **error);
+ * private files.  @ret_output has both of its streams.  @rate: the bytes that
+ * it may write in a second; 0: any. */
+bool qm__spawn_polled(const char *const *argv, uint64_t rate,
+                      qm_spawn_poll keep_going, void *opaque, int *ret_exit,
+                      char **ret_output, GError **error);
 
 #endif

@@ -25,3 +25,16 @@ qm__strv_compare(const void *a, const void *b)
 {
     return strcmp(*(char *const *) a, *(char *const *) b);
 }
+
+void
+qm__strv_extend(GStrv *list, const char *const *words)
+{
+    for (; words != NULL && *words != NULL; words++)
+        qm__strv_append(list, *words);
+}
+
+const char *
+qm__strv_value(char *const *pairs, const char *name)
+{
+    return g_environ_getenv((char **) pairs, name);
+}

@@ -13,4 +13,10 @@ bool qm__strv_has(char *const *list, const char *text);
 /* strcmp() for qsort() and g_ptr_array_sort(). */
 int qm__strv_compare(const void *a, const void *b);
 
+/* Appends copies of @words, which may be NULL. */
+void qm__strv_extend(GStrv *list, const char *const *words);
+#define QM_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
+/* The value of the entry "@name=VALUE"; NULL: none.  @pairs may be NULL. */
+const char *qm__strv_value(char *const *pairs, const char *name);
+
 #endif

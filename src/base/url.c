@@ -395,3 +395,14 @@ qm__url_same_lun(const qm_url *a, const qm_url *b)
     return a->iqn != NULL && b->iqn != NULL &&
            g_ascii_strcasecmp(a->iqn, b->iqn) == 0 && a->lun == b->lun;
 }
+
+char *
+qm__portal_split(const char *portal, const char **ret_port)
+{
+    bool bracket = portal[0] == '[';
+    size_t length = strcspn(portal + bracket, bracket ? "]" : ":");
+    const char *colon = strchr(portal + bracket + length, ':');
+
+    *ret_port = colon != NULL ? colon + 1 : NULL;
+    return g_strndup(portal + bracket, length);
+}

@@ -26,4 +26,8 @@ const char *qm__url_secret_name(const qm_url *url);
 /* Do both name the same LUN of the same iSCSI target, by whichever portal? */
 bool qm__url_same_lun(const qm_url *a, const qm_url *b);
 
+/* "host", "host:port" or "[v6]:port".  Returns the host without brackets, which
+ * the caller frees.  @ret_port points into @portal, or is NULL. */
+char *qm__portal_split(const char *portal, const char **ret_port);
+
 #endif

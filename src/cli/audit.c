@@ -15,10 +15,11 @@ static bool
 only_reads(const cli_command *command, const cli_options *o)
 {
     static const char *const readers[] = {
-        "capacity",   "discover",  "doctor",        "events",      "history",
-        "hosts",      "incidents", "jobs",          "notify list", "plan",
-        "pool list",  "show",      "snapshot list", "status",      "uri",
-        "vault show", NULL};
+        "capacity",      "discover", "doctor",    "events",
+        "history",       "hosts",    "incidents", "jobs",
+        "notify list",   "plan",     "pool list", "show",
+        "snapshot list", "status",   "uri",       "vault show",
+        "schedule show", NULL};
 
     return o->dry_run || o->list || o->script ||
            g_strv_contains(readers, command->name) ||
@@ -79,8 +80,9 @@ cli_run_recorded(const cli_command *command, char **argv, const cli_options *o,
     node = qm__ev_self();
     line = command_line(command, argv);
     (void) qm__ev_post(QM_EV_COMMAND, user, node, line);
-    if (qm__op_admit(command->name, o->as != NULL ? o->as : o->args[0],
-                     error) &&
+    if ((o->rehearse ||
+         qm__op_admit(command->name, o->as != NULL ? o->as : o->args[0],
+                      error)) &&
         cli_run_handler(command, o, out, error))
         return true;
     cause = cli_redact((*error)->message);

@@ -7,6 +7,7 @@
 #include "cli.h"
 #include "cmd-vm.h"
 #include "ops/backup/backup-batch.h"
+#include "pacemaker/backup-schedule.h"
 
 typedef struct {
     const cli_options *o;
@@ -121,6 +122,10 @@ cli_backup(const cli_options *o, cli_output *out, GError **error)
             .keep = {(unsigned) o->keep, (unsigned) o->keep_daily,
                      (unsigned) o->keep_weekly, (unsigned) o->keep_monthly}};
     }
+    if (o->bandwidth != NULL &&
+        (!qm__bytes_parse(o->bandwidth, &batch.each.bandwidth) ||
+         batch.each.bandwidth < QM_BANDWIDTH_MIN))
+        return qm__fail_usage(error, "backup: --bandwidth takes 1M or more");
     cli_json_bool(out->json, "dry_run", o->dry_run);
     cli_json_array(out->json, "backups");
     if (!qm__op_backup(&o->op, &batch, &t.last) ||

@@ -24,27 +24,13 @@ report(const qm_disk_change *r, const char *disk, const char *text,
         cli_json_string(out->json, "old", r->from);
 }
 
-/* "20G", "20GiB", "20480M", bytes without a unit. */
 static bool
 parse_size(const char *text, uint64_t *ret, GError **error)
 {
-    static const char units[] = "KMGT";
-    char *end;
-    uint64_t n = g_ascii_strtoull(text, &end, 10);
-    const char *unit =
-        *end != '\0' ? strchr(units, g_ascii_toupper(*end)) : NULL;
-    unsigned shift = unit != NULL ? 10 * (unsigned) (unit - units + 1) : 0;
-
-    end += unit != NULL;
-    if (g_ascii_isdigit(text[0]) && n > 0 &&
-        n <= (uint64_t) INT64_MAX >> shift &&
-        (*end == '\0' ||
-         (unit != NULL && g_ascii_strcasecmp(end, "iB") == 0))) {
-        *ret = n << shift;
-        return true;
-    }
-    return qm__fail_usage(
-        error, "\"%s\" is not a size such as 20G, 20480M or bytes", text);
+    return qm__bytes_parse(text, ret) ||
+           qm__fail_usage(error,
+                          "\"%s\" is not a size such as 20G, 20480M or bytes",
+                          text);
 }
 
 /* New storage is an address, or a <disk> in a file.  @ret_element: the latter.

@@ -4,6 +4,7 @@
  * quickmig restore and clone.
  */
 #include "config.h"
+#include <string.h>
 #include "cli.h"
 #include "cmd-vm.h"
 #include "ops/backup/backup-check.h"
@@ -12,12 +13,15 @@
 #include "ops/backup/restore.h"
 #include "ops/remote/fields.h"
 #include "ops/remote/remote.h"
+#include "ops/backup/restore-test.h"
 
 /* Another node has another working directory. */
-static char *
-absolute(const char *path)
+char *
+cli_absolute(const char *path)
 {
-    return path != NULL ? g_canonicalize_filename(path, NULL) : NULL;
+    return path != NULL && strstr(path, "://") == NULL
+               ? g_canonicalize_filename(path, NULL)
+               : g_strdup(path);
 }
 
 static void
@@ -99,9 +103,46 @@ print_restore(const qm_restore_result *r, cli_output *out)
     print_paths("Deleted:", r->deleted, out->text);
 }
 
+static bool
+rehearse(const cli_options *o, const qm_restore_request *of, cli_output *out,
+         GError **error)
+{
+    const qm_restore_test_request request = {.vm = of->vm,
+                                             .dir = of->dir,
+                                             .point = of->point,
+                                             .scratch = of->scratch};
+    g_auto(qm_restore_test_result) r = {0};
+
+    if (!qm__op_restore_test(&o->op, &request, NULL, &r, error))
+        return false;
+    cli_json_string(out->json, "vm", request.vm);
+    cli_json_string(out->json, "point", r.point);
+    cli_json_string(out->json, "result",
+                    qm__restore_verdict_name(r.answered
+                                                 ? QM_RESTORE_PASSED
+                                                 : QM_RESTORE_UNCONFIRMED));
+    cli_json_string(out->json, "detail", r.detail);
+    g_string_append_printf(out->text,
+                           "%s: backup %s was read back and started: %s\n",
+                           request.vm, r.point, r.detail);
+    return true;
+}
+
 static const char *
 find_misuse(const cli_options *o)
 {
+    bool one = o->list || o->verify || o->as != NULL || o->delete_old;
+
+    if (o->all)
+        return one || o->rehearse || o->args[1] != NULL || o->point != NULL ||
+                       o->vault != NULL
+                   ? "--all takes only DIR, and no options for a single VM"
+                   : NULL;
+    if (o->dry_run || o->start || o->exclude != NULL || o->node_map != NULL ||
+        o->networks != NULL || o->storage_map != NULL)
+        return "--dry-run, --start, --exclude and the --map options need --all";
+    if (o->rehearse && one)
+        return "--rehearse does nothing else";
     if (o->args[1] == NULL && (!o->delete_old || o->list || o->verify ||
                                o->as != NULL || o->point != NULL))
         return "DIR is missing";
@@ -109,28 +150,36 @@ find_misuse(const cli_options *o)
         (o->as != NULL || o->point != NULL || o->yes || o->delete_old))
         return "--verify restores nothing, and every restore verifies its "
                "backup";
-    if (o->as == NULL && (o->to != NULL || o->pool != NULL || o->vault != NULL))
-        return "--to, --pool and --vault need --as";
+    if (o->as == NULL && (o->to != NULL || o->disks != NULL ||
+                          o->pool != NULL || o->vault != NULL))
+        return "--disk, --to, --pool and --vault need --as";
     return o->as != NULL && o->delete_old ? "--as replaces no files" : NULL;
 }
 
 bool
 cli_restore(const cli_options *o, cli_output *out, GError **error)
 {
-    g_autofree char *dir = absolute(o->args[1]), *to = absolute(o->to);
-    const qm_restore_request request = {
-        .vm = o->args[0],
-        .dir = dir,
-        .point = o->point,
-        .as = {o->as, to, o->pool, o->vault, o->as != NULL && o->force},
-        .force = o->force,
-        .delete_old = o->delete_old};
+    g_autofree char *dir = cli_absolute(o->args[1]), *to = cli_absolute(o->to);
+    g_autofree char *scratch = cli_absolute(o->scratch);
+    const qm_restore_request request = {.vm = o->args[0],
+                                        .dir = dir,
+                                        .point = o->point,
+                                        .as = {o->as, to, o->pool, o->vault,
+                                               o->as != NULL && o->force,
+                                               o->disks},
+                                        .scratch = scratch,
+                                        .force = o->force,
+                                        .delete_old = o->delete_old};
     g_auto(qm_restore_result) r = {0};
     bool ok;
 
     if (find_misuse(o) != NULL)
         return qm__fail_usage(error, "restore: %s; see quickmig restore --help",
                               find_misuse(o));
+    if (o->all)
+        return cli_restore_all(o, out, error);
+    if (o->rehearse)
+        return rehearse(o, &request, out, error);
     if (o->list || o->verify)
         return list(o, dir, out, error);
     if (o->delete_old &&
@@ -150,9 +199,10 @@ cli_restore(const cli_options *o, cli_output *out, GError **error)
 bool
 cli_clone(const cli_options *o, cli_output *out, GError **error)
 {
-    g_autofree char *to = absolute(o->to);
+    g_autofree char *to = cli_absolute(o->to);
     const qm_clone_request request = {
-        .vm = o->args[0], .as = {o->args[1], to, o->pool, o->vault, o->force}};
+        .vm = o->args[0],
+        .as = {o->args[1], to, o->pool, o->vault, o->force, o->disks}};
     g_auto(qm_clone_result) r = {0};
 
     if (!qm__data_run(&o->op, &qm__remote_clone, request.vm, &request, &r,

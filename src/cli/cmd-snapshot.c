@@ -14,21 +14,23 @@
 #include "virt/vm-snapshots.h"
 
 static const char *
-kind_of(const qm_vm_snapshot *s)
+kind_of(const qm_snapshot_result *r, const qm_vm_snapshot *s)
 {
-    return s->overlays->len > 0 ? "external" : "internal";
+    return r->on_storage          ? "storage"
+           : s->overlays->len > 0 ? "external"
+                                  : "internal";
 }
 
 static void
-add_json(JsonBuilder *b, const qm_vm_snapshot *s, const char *deleting)
+add_json(JsonBuilder *b, const qm_vm_snapshot *s, const qm_snapshot_result *r)
 {
     json_builder_begin_object(b);
     cli_json_string(b, "name", s->name);
     cli_json_time(b, "time", s->time_s * QM_S);
-    cli_json_string(b, "kind", kind_of(s));
+    cli_json_string(b, "kind", kind_of(r, s));
     cli_json_bool(b, "memory", s->memory);
     cli_json_bool(b, "current", s->current);
-    cli_json_bool(b, "deleting", g_strcmp0(s->name, deleting) == 0);
+    cli_json_bool(b, "deleting", g_strcmp0(s->name, r->deleting) == 0);
     cli_json_string(b, "parent", s->parent);
     cli_json_string(b, "description", s->description);
     json_builder_end_object(b);
@@ -47,7 +49,7 @@ print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
                                 : NULL);
     cli_json_array(b, "snapshots");
     for (guint i = 0; i < snapshots->len; i++)
-        add_json(b, snapshots->pdata[i], r->deleting);
+        add_json(b, snapshots->pdata[i], r);
     json_builder_end_array(b);
 }
 
@@ -67,7 +69,7 @@ print_list(const qm_snapshot_result *r, const GPtrArray *snapshots,
                                                          : "",
                                             NULL);
 
-        cli_table_row(t, name, time, kind_of(s), s->memory ? "yes" : "no",
+        cli_table_row(t, name, time, kind_of(r, s), s->memory ? "yes" : "no",
                       s->parent != NULL ? s->parent : "-",
                       s->description != NULL ? s->description : "-", NULL);
     }
@@ -92,7 +94,7 @@ print(const cli_options *o, qm_snapshot_action action,
     else if (action == QM_SNAPSHOT_CREATE && s != NULL)
         g_string_append_printf(
             out->text, "%s: snapshot %s created (%s, %s%s)\n", r->info.name,
-            r->name, kind_of(s), s->memory ? "with memory" : "disks only",
+            r->name, kind_of(r, s), s->memory ? "with memory" : "disks only",
             r->quiesced ? ", quiesced" : "");
     else if (action == QM_SNAPSHOT_REVERT)
         g_string_append_printf(out->text, "%s: reverted to snapshot %s; %s\n",

@@ -19,6 +19,12 @@ bool cli_show(const cli_options *o, cli_output *out, GError **error);
 bool cli_snapshot(const cli_options *o, cli_output *out, GError **error);
 bool cli_backup(const cli_options *o, cli_output *out, GError **error);
 bool cli_restore(const cli_options *o, cli_output *out, GError **error);
+bool cli_restore_all(const cli_options *o, cli_output *out, GError **error);
+bool cli_schedule_set(const cli_options *o, cli_output *out, GError **error);
+bool cli_schedule_show(const cli_options *o, cli_output *out, GError **error);
+/* A path for another node, or the address or NULL as it is.  The caller frees.
+ */
+char *cli_absolute(const char *path);
 bool cli_clone(const cli_options *o, cli_output *out, GError **error);
 bool cli_uri(const cli_options *o, cli_output *out, GError **error);
 /* False without an error: no disk of that VM is being moved. */

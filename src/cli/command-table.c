@@ -9,47 +9,7 @@
 #include "ops/data/snapshot.h"
 #include "ops/vm/power.h"
 #include "cmd-events.h"
-
-#define SECRETS                                                                \
-    CLI_OPTION("connect", 'c', STRING, op.connect, "URI",                      \
-               "libvirt that has the CHAP secrets (qemu:///system)"),          \
-        CLI_OPTION("secret-file", 0, FILENAME, op.secret_file, "FILE",         \
-                   "read the vault's CHAP secret from FILE, not libvirt")
-#define NO_CHECK                                                               \
-    CLI_FLAG("no-check", no_check,                                             \
-             "skip the checks of LUNs, vault size and by libvirt")
-#define UNFENCED                                                               \
-    CLI_FLAG("allow-unfenced", allow_unfenced,                                 \
-             "accept disks that do not support reservations")
-#define FORCE                                                                  \
-    CLI_FLAG("force", force,                                                   \
-             "ignore warnings and overwrite other data in the vault")
-#define VAULT CLI_TEXT("vault", vault, "VAULT", "the vault to create or reuse")
-#define RESTART                                                                \
-    CLI_FLAG("restart", restart, "restart a running guest instead of saving it")
-#define STOPPED CLI_FLAG("stopped", stopped, "do not start the VM")
-#define DRY_RUN                                                                \
-    CLI_FLAG("dry-run", dry_run, "show what would be done, and change nothing")
-#define SCRIPT                                                                 \
-    CLI_FLAG("script", script, "print a shell script that does the same")
-#define PARALLEL                                                               \
-    CLI_OPTION("parallel", 0, INT, parallel, "N",                              \
-               "maximum concurrent migrations (default 4)")
-#define NEW_STORAGE                                                            \
-    CLI_OPTION("xml", 0, FILENAME, xml, "FILE",                                \
-               "a <disk> element instead of ADDRESS"),                         \
-        CLI_TEXT("format", format, "FORMAT",                                   \
-                 "image format (default: qcow2 for *.qcow2, or raw)"),         \
-        CLI_FLAG("force", force,                                               \
-                 "accept storage that seems to be in use or local")
-#define NEW_VM                                                                 \
-    CLI_OPTION("to", 0, FILENAME, to, "DIR",                                   \
-               "directory for the new VM's disks"),                            \
-        CLI_TEXT("pool", pool, "POOL",                                         \
-                 "its vault pool, if there are several"),                      \
-        CLI_TEXT("vault", vault, "VAULT", "its vault, without a pool")
-#define OVERRIDE                                                               \
-    CLI_FLAG("force", force, "proceed even if resources would stop or restart")
+#include "shared-options.h"
 
 const cli_command cli_commands[] = {
     {"vault create", "VAULT --xml FILE",
@@ -347,7 +307,7 @@ const cli_command cli_commands[] = {
      "The VM keeps its current data, and a running guest keeps running.", 2, 2,
      CLI_OPTIONS(CLI_OPT_YES, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_snapshot, .action = QM_SNAPSHOT_DELETE},
-    {"backup", "VM DIR", "Back up VMs with virtnbdbackup",
+    {"backup", "VM DIR", "Back up VMs",
      "Writes to DIR/VM on each VM's node, so all nodes should share DIR. The\n"
      "backup is incremental if possible; otherwise a new chain begins.\n"
      "VM may be repeated, or replaced by --all. With --keep options, it then\n"
@@ -360,41 +320,63 @@ const cli_command cli_commands[] = {
                   "without DIR: stop reporting the last backup"),
          CLI_FLAG("full", full, "begin a new chain"),
          CLI_FLAG("no-compress", no_compress, "no lz4, as virtnbdmap requires"),
-         CLI_OPTION("keep", 0, INT, keep, "N", "keep the newest N chains"),
-         CLI_OPTION("keep-daily", 0, INT, keep_daily, "N",
-                    "keep the last backup of N days"),
-         CLI_OPTION("keep-weekly", 0, INT, keep_weekly, "N",
-                    "keep the last backup of N weeks"),
-         CLI_OPTION("keep-monthly", 0, INT, keep_monthly, "N",
-                    "keep the last backup of N months"),
+         RETENTION, BANDWIDTH,
          CLI_FLAG("verify", verify, "read the whole chain before extending it"),
          CLI_FLAG("new-destination", new_destination,
                   "accept new or replaced storage at DIR"),
          DRY_RUN, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_backup},
-    {"restore", "VM [DIR]", "Restore a VM from a backup",
-     "Replaces all of its disks and its firmware state, or nothing, and keeps\n"
-     "the old files. A running guest is powered off and booted: on a terminal\n"
-     "it asks first; a script needs --yes.",
+    {"schedule set", "DIR", "Back up all VMs regularly",
+     "Replaces the cluster's schedule. Each node backs up the VMs that it "
+     "has,\n"
+     "and catches up on a missed backup. All nodes must share DIR.",
+     1, 1,
+     CLI_OPTIONS(
+         CLI_TEXT("at", at, "HH:MM", "local time (default 01:30)"),
+         CLI_TEXT("days", days, "DAYS", "such as mon-fri (default: daily)"),
+         RETENTION, BANDWIDTH, EXCLUDE,
+         CLI_FLAG("rehearse", rehearse, "test each VM's restore weekly"),
+         SCRATCH, DRY_RUN, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_schedule_set},
+    {"schedule show", "", "Show the backup schedule", NULL, 0, 0,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_schedule_show},
+    {"schedule remove", "", "End the scheduled backups", NULL, 0, 0,
+     CLI_OPTIONS(DRY_RUN, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_schedule_set},
+    {"restore", "VM [DIR]", "Restore a VM, or all VMs, from a backup",
+     "Replaces its disks and its firmware state. The old data is kept, except\n"
+     "on LUNs and devices. A running guest is powered off and booted: on a\n"
+     "terminal it asks first; a script needs --yes.\n"
+     "With --all in place of VM, it brings back the VMs that the cluster "
+     "lacks.",
      1, 2,
      CLI_OPTIONS(
          CLI_FLAG("list", list, "only list the backups"),
          CLI_FLAG("verify", verify, "only read all backups, and list them"),
          CLI_TEXT("point", point, "ID", "this backup instead of the newest"),
          CLI_TEXT("as", as, "NAME", "make a new VM instead"), NEW_VM,
+         CLI_FLAG("rehearse", rehearse, "only boot an isolated copy"), SCRATCH,
+         CLI_FLAG("all", all, "all missing VMs, with their settings"), EXCLUDE,
+         CLI_LIST("map-node", node_map, "OLD=NEW", "with --all: another node"),
+         CLI_LIST("map-network", networks, "OLD=NEW",
+                  "with --all: another bridge or network"),
+         CLI_LIST("map-storage", storage_map, "OLD=PLACE",
+                  "with --all: another directory or pool"),
+         CLI_FLAG("start", start, "with --all: start those that ran"), DRY_RUN,
          CLI_FLAG("delete-old", delete_old,
                   "delete replaced files; without DIR, do only that"),
          CLI_FLAG("force", force,
-                  "accept other disks, another VM, or a local --to"),
+                  "ignore mismatches, and overwrite data on --disk"),
          CLI_OPT_YES, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_restore},
     {"clone", "VM NAME", "Copy a VM, also while it runs",
      "The clone has the current data, and its own UUID and MAC addresses. It\n"
      "is protected, and off.",
      2, 2,
-     CLI_OPTIONS(NEW_VM,
-                 CLI_FLAG("force", force, "accept a --to that may be local"),
-                 CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     CLI_OPTIONS(
+         NEW_VM,
+         CLI_FLAG("force", force, "accept a local --to, or data on --disk"),
+         CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_clone},
     {"release", "VM", "Release the LUNs of a VM that is off",
      "Afterwards another program can write to them, to restore a backup. The\n"

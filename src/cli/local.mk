@@ -31,7 +31,9 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-power.c \
 	src/cli/cmd-protect.c \
 	src/cli/cmd-remove.c \
+	src/cli/cmd-restore-all.c \
 	src/cli/cmd-restore.c \
+	src/cli/cmd-schedule.c \
 	src/cli/cmd-send.c \
 	src/cli/cmd-set.c \
 	src/cli/cmd-show.c \
@@ -60,6 +62,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/print.h \
 	src/cli/privileges.c \
 	src/cli/privileges.h \
+	src/cli/shared-options.h \
 	src/cli/status-brief.c \
 	src/cli/status.h \
 	src/cli/watch-status.c \

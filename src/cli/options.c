@@ -29,8 +29,8 @@ static const struct {
     {"Checks and diagnosis", "doctor verify history jobs hosts plan capacity"},
     {"Events and notifications", "events incidents acknowledge notify"},
     {"A VM's settings", "show set edit uri"},
-    {"Disks and data",
-     "snapshot backup restore clone attach detach resize move-disk release"},
+    {"Disks and data", "snapshot backup schedule restore clone attach detach "
+                       "resize move-disk release"},
     {"Maintenance", "drain undrain balance cancel cluster"},
     {"Adding and removing VMs", "discover import send unprotect remove"},
     {"Vaults and saved memory", "pool vault discard"},

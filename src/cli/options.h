@@ -35,6 +35,9 @@ typedef struct cli_option {
 #define CLI_TEXT(name, field, arg, help)                                       \
     CLI_OPTION(name, 0, STRING, field, arg, help)
 
+#define CLI_LIST(name, field, arg, help)                                       \
+    CLI_OPTION(name, 0, STRING_ARRAY, field, arg, help)
+
 /* Options that several commands share. */
 #define CLI_OPT_JSON CLI_FLAG("json", json, "print JSON")
 #define CLI_OPT_YES                                                            \

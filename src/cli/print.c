@@ -8,6 +8,7 @@
 #include "print.h"
 #include "cmd-vm.h"
 #include "base/timeouts.h"
+#include "pacemaker/backup-failure.h"
 
 static void
 disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
@@ -111,7 +112,14 @@ void
 cli_backup_json(JsonBuilder *b, const qm_vm_report *look)
 {
     const qm_data_note *d = look->sources != NULL ? &look->sources->data : NULL;
+    qm_restore_test test = qm__restore_test(look->target->restore_test);
 
+    if (cli_json_object_if(b, "restore_test", test.time_us != 0)) {
+        cli_json_time(b, "time", test.time_us);
+        cli_json_string(b, "result", qm__restore_verdict_name(test.verdict));
+        cli_json_string(b, "detail", test.detail);
+        json_builder_end_object(b);
+    }
     if (!cli_json_object_if(b, "backup",
                             d != NULL && (d->backup_us != 0 ||
                                           qm__vm_backup_error(look) != NULL)))
@@ -120,6 +128,18 @@ cli_backup_json(JsonBuilder *b, const qm_vm_report *look)
     cli_json_string(b, "directory", d->backup_dir);
     cli_json_string(b, "error", qm__vm_backup_error(look));
     json_builder_end_object(b);
+}
+
+/* A failure is among its problems. */
+static void
+print_restore_test(const qm_vm_report *look, GString *out)
+{
+    qm_restore_test test = qm__restore_test(look->target->restore_test);
+    g_autofree char *time = qm__local_time(test.time_us);
+
+    if (test.time_us != 0 && test.verdict != QM_RESTORE_FAILED)
+        g_string_append_printf(out, "%s: restore rehearsed %s: %s\n",
+                               look->info.name, time, test.detail);
 }
 
 void
@@ -135,4 +155,5 @@ cli_backup_print(const qm_vm_report *look, GString *out)
         out, "%s: last backup %s (%d h ago), in %s\n", look->info.name, time,
         (int) (MAX(g_get_real_time() - d->backup_us, 0) / (3600 * QM_S)),
         d->backup_dir);
+    print_restore_test(look, out);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include "base/fail.h"
 #include "disk.h"
+#include "images.h"
 
 static const qm_disk_ops *const types[] = {
     &qm__disk_path_ops,
@@ -25,6 +26,17 @@ qm__disk_type(const qm_disk *layer)
         if (types[i]->match(layer))
             return types[i];
     return &unknown;
+}
+
+char *
+qm__disk_in_pool(const char *address, const char *name)
+{
+    char *element = NULL;
+
+    for (size_t i = 0; element == NULL && i < G_N_ELEMENTS(types); i++)
+        if (types[i]->images != NULL)
+            element = types[i]->images->in_pool(address, name);
+    return element;
 }
 
 bool

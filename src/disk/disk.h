@@ -25,6 +25,8 @@ struct qm_disk_host {
 
 typedef struct qm_disk_ops qm_disk_ops;
 struct qm_recent_writes;
+struct qm_image_ops;
+struct qm_tool_image;
 
 /* An open layer. */
 typedef struct {
@@ -74,6 +76,13 @@ struct qm_disk_ops {
                           const qm_disk_owner *owner, unsigned *ret_blocked,
                           GError **error);
     bool copy_creates; /* a copy by QEMU never overwrites an existing image */
+
+    /* Adds QEMU's options for @layer to @image.  NULL: qemu-img cannot open
+     * this type. */
+    bool (*describe)(const qm_disk *layer, const qm_disk_host *host,
+                     struct qm_tool_image *image, GError **error);
+    /* NULL: its storage makes neither images nor snapshots for us. */
+    const struct qm_image_ops *images;
 };
 
 extern const qm_disk_ops qm__disk_path_ops;    /* path.c */
@@ -83,6 +92,10 @@ extern const qm_disk_ops qm__disk_network_ops; /* network.c */
 
 /* Never NULL: a layer of no known type has no operations. */
 const qm_disk_ops *qm__disk_type(const qm_disk *layer);
+
+/* A <disk> for the new image @name in the pool at @address.  NULL: no type has
+ * such pools.  The caller frees. */
+char *qm__disk_in_pool(const char *address, const char *name);
 
 /* Gives a pool's volume its path, if it has one.  Other layers stay as they
  * are. */

@@ -12,10 +12,14 @@ src_libqmcore_la_SOURCES += \
 	src/disk/fingerprint.h \
 	src/disk/image-header.c \
 	src/disk/image-header.h \
+	src/disk/images.h \
 	src/disk/iscsi/iscsi.c \
 	src/disk/network.c \
 	src/disk/rbd/rbd-clients.c \
+	src/disk/rbd/rbd-tool.c \
 	src/disk/rbd/rbd.c \
 	src/disk/rbd/rbd.h \
 	src/disk/recent-writes.h \
+	src/disk/tool-image.c \
+	src/disk/tool-image.h \
 	$(NULL)

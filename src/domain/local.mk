@@ -45,6 +45,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/edit/netmap.h \
 	src/domain/edit/relocate.c \
 	src/domain/edit/relocate.h \
+	src/domain/edit/rename.c \
+	src/domain/edit/rename.h \
 	src/domain/edit/tpm.c \
 	src/domain/edit/tpm.h \
 	src/domain/elements.c \

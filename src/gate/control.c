@@ -17,7 +17,7 @@
 #include "control.h"
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "virt/json-walk.h"
+#include "base/json-walk.h"
 
 #define LINE_MAX_BYTES  4096
 #define TALKERS_MAX     32

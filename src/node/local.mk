@@ -4,6 +4,8 @@
 
 sbin_PROGRAMS += src/node/quickmigd
 src_node_quickmigd_SOURCES = \
+	src/node/backups.c \
+	src/node/backups.h \
 	src/node/balance.c \
 	src/node/definitions.c \
 	src/node/definitions.h \

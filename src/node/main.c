@@ -28,6 +28,7 @@
 #include "idle-copies.h"
 #include "node/reporter/reporter.h"
 #include "ops/registry.h"
+#include "backups.h"
 
 #define EXIT_BAD_USE 2
 /* One that was killed may have left it to a child that it had just forked. */
@@ -135,6 +136,7 @@ static void
 survey_ended(GPid pid, gint status, gpointer data)
 {
     ((node *) data)->survey_pid = 0;
+    qm__backups_poll();
 }
 
 /* See survey.c; one at a time. */
@@ -298,6 +300,7 @@ static const struct {
     const char *option;
     int (*run)(void);
 } roles[] = {
+    {"--backups", qm__backups_main},
     {"--balance", qm__balance_main},
     {"--evacuate", qm__evacuate_main},
     {"--examine", qm__examine_main},

@@ -24,6 +24,7 @@
 #include "pacemaker/backup-failure.h"
 #include "metrics.h"
 #include "virt/stall.h"
+#include "pacemaker/backup-schedule.h"
 
 #define GATE_CALL (2 * QM_S)
 
@@ -255,6 +256,10 @@ virtual_machines(GString *out, const GArray *vms)
                    "1: its last backup has failed.");
     plain(out, vms, "vm_backup_failed", "",
           offsetof(survey_past, backup_failed));
+    metrics_family(out, "vm_backup_overdue", "gauge", NULL,
+                   "1: its last backup is older than its schedule allows.");
+    plain(out, vms, "vm_backup_overdue", "",
+          offsetof(survey_past, backup_overdue));
     health(out, vms);
     guest_health(out, vms);
     stalls(out, vms);
@@ -404,6 +409,11 @@ look(const GPtrArray *vms, const char *dir)
                      .gates = g_array_new(FALSE, FALSE, sizeof(gate_seen))};
 
         (void) survey_past_get(dir, vm->resource, &v.past);
+        v.past.backup_overdue =
+            v.past.created_us != 0 &&
+            qm__backup_is_overdue(vm->backup_owed_us, v.past.created_us,
+                                  (int64_t) v.past.backup_s * QM_S,
+                                  g_get_real_time());
         v.past.backup_failed |=
             qm__backup_failure(vm->backup_failure,
                                (int64_t) v.past.backup_s * QM_S) != NULL;

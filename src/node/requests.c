@@ -30,24 +30,38 @@
 #include "ops/remote/holder.h"
 #include "ops/backup/restore.h"
 #include "ops/data/snapshot.h"
+#include "ops/backup/restore-test.h"
 
 #define CHANNEL       "QM_CHANNEL" /* its ID and the caller's node */
 #define ACCEPT_WITHIN (30 * QM_S)
 #define PROCESSES_MAX 128
 
 static const qm_remote_op *const operations[] = {
-    &qm__remote_attach,         &qm__remote_cancel_disk_move,
-    &qm__remote_console,        &qm__remote_detach,
-    &qm__remote_details,        &qm__remote_discard,
-    &qm__remote_edit,           &qm__remote_grow,
-    &qm__remote_move_disk,      &qm__remote_protect,
-    &qm__remote_rebuild,        &qm__remote_release,
-    &qm__remote_remove,         &qm__remote_resize,
-    &qm__remote_set_cpu,        &qm__remote_unprotect,
-    &qm__remote_vault_contents, &qm__remote_vault_move,
-    &qm__remote_backup,         &qm__remote_clone,
-    &qm__remote_hold,           &qm__remote_restore,
-    &qm__remote_snapshot,       NULL,
+    &qm__remote_attach,
+    &qm__remote_cancel_disk_move,
+    &qm__remote_console,
+    &qm__remote_detach,
+    &qm__remote_details,
+    &qm__remote_discard,
+    &qm__remote_edit,
+    &qm__remote_grow,
+    &qm__remote_move_disk,
+    &qm__remote_protect,
+    &qm__remote_rebuild,
+    &qm__remote_release,
+    &qm__remote_remove,
+    &qm__remote_resize,
+    &qm__remote_set_cpu,
+    &qm__remote_unprotect,
+    &qm__remote_vault_contents,
+    &qm__remote_vault_move,
+    &qm__remote_backup,
+    &qm__remote_clone,
+    &qm__remote_hold,
+    &qm__remote_restore,
+    &qm__remote_snapshot,
+    &qm__remote_restore_test,
+    NULL,
 };
 
 static unsigned processes;

@@ -17,6 +17,7 @@
  * What has a suffix is of a VM, and goes with it.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <utime.h>
 #include <glib/gstdio.h>
 #include "base/runtime.h"
@@ -100,4 +101,20 @@ void
 survey_facts_told(const char *dir)
 {
     survey_write(dir, "told", "", "yes\n");
+}
+
+void
+survey_write_time(const char *name, const char *suffix, int64_t time)
+{
+    g_autofree char *text = g_strdup_printf("%" PRIi64, time);
+
+    survey_write(survey_dir(), name, suffix, text);
+}
+
+int64_t
+survey_read_time(const char *name, const char *suffix)
+{
+    g_autofree char *text = survey_read(survey_dir(), name, suffix);
+
+    return text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
 }

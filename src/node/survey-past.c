@@ -15,6 +15,7 @@
 #include "vault/switchover.h"
 #include "base/key-file.h"
 #include "vault/source-note.h"
+#include "ops/lookup/vm-report.h"
 
 #define GROUP "past"
 
@@ -30,6 +31,7 @@ static const qm_key keys[] = {
     QM_KEY("restored_bytes", survey_past, restored_bytes),
     QM_KEY("rate", survey_past, rate),
     QM_KEY("rate_at", survey_past, rate_at),
+    QM_KEY("created_us", survey_past, created_us),
     QM_KEY("backup_s", survey_past, backup_s),
     QM_KEY("backup_failed", survey_past, backup_failed),
     {0},
@@ -178,6 +180,7 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
     }
     past.sequence = MAX(newest, past.sequence);
     past.generation = record->generation;
+    past.created_us = qm__created_us(record);
     past.state = record->state;
     past.failed_restores = record->failed_restores;
     if (qm__source_note_read(vault, &note, NULL)) {

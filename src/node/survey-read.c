@@ -503,6 +503,7 @@ survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
         vm->resource = g_strdup(r->id);
         vm->vault = g_strdup(r->vault);
         vm->backup_failure = g_strdup(r->backup_failure);
+        vm->backup_owed_us = r->backup_owed_us;
         vm->here = is_here(r, &vm->local);
         vm->networks = g_ptr_array_new_with_free_func(g_free);
         (void) qm__netmap_parse(r->params->network_map, &vm->map,

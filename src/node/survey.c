@@ -31,6 +31,7 @@
 #include "pacemaker/model/published.h"
 #include "metrics.h"
 #include "base/daemon.h"
+#include "backups.h"
 
 #define AT_MOST  (40 * QM_S)
 #define WAIT     (45 * QM_S) /* for another survey */
@@ -263,6 +264,7 @@ report(survey *s)
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);
     write_metrics(s);
     survey_evacuate(s);
+    qm__backups_note(s->cib, s->vms);
 }
 
 /* One at a time, or the slower one would publish its older results last. */
@@ -272,7 +274,7 @@ qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
     g_autofree char *path = survey_file(survey_dir(), "lock", "");
     g_autoptr(qm_lock) lock = NULL;
     g_auto(survey) s = {.dir = survey_dir()};
-    g_autofree char *began = g_strdup_printf("%" PRIi64, qm__now());
+    int64_t began = qm__now();
     int64_t fresh_until;
     bool ok;
 
@@ -284,7 +286,7 @@ qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
         return false;
     for (guint i = 0; resources != NULL && resources[i] != NULL; i++)
         survey_vm_expire(s.dir, resources[i]);
-    survey_write(s.dir, "began", "", began);
+    survey_write_time("began", "", began);
     fresh_until = qm__deadline_in(CALL);
     s.deadline = MIN(qm__deadline_in(AT_MOST), deadline);
     ok = look(&s, error);
@@ -341,9 +343,7 @@ qm__survey_hurry(void)
 int64_t
 qm__survey_began(void)
 {
-    g_autofree char *text = survey_read(survey_dir(), "began", "");
-
-    return text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
+    return survey_read_time("began", "");
 }
 
 int

@@ -28,8 +28,9 @@ typedef struct {
     qm_local local;  /* when it is here */
     char *problem;   /* with its storage; NULL: none, or not looked at now */
     bool unread;     /* its vault could not be read, and was not tried again */
-    char *backup_failure; /* as in qm_resource */
-    qm_netmap *map;       /* NULL: its parameter is invalid */
+    char *backup_failure;   /* as in qm_resource */
+    int64_t backup_owed_us; /* likewise */
+    qm_netmap *map;         /* NULL: its parameter is invalid */
     /* Of its definition; NULL: not known yet. */
     char *digest;
     GPtrArray *references; /* qm_reference, with this node's network names */
@@ -101,6 +102,8 @@ typedef struct {
     uint64_t rate;                    /* of the last image, bytes/s; 0: none */
     int64_t rate_at;                  /* µs since 1970 */
     uint64_t backup_s, backup_failed; /* since 1970, and 0 or 1 */
+    int64_t created_us;
+    uint64_t backup_overdue; /* 0 or 1; not stored */
 } survey_past;
 
 /* Adds what is new in the vault's history to what is kept at @path. */
@@ -117,5 +120,9 @@ char *survey_metrics(const GPtrArray *vms, const char *dir,
                      const qm_node_facts *facts);
 /* Readable by all, replaced as a whole.  IO. */
 bool survey_metrics_write(const char *path, const char *text, GError **error);
+
+/* survey-files.c: a file in survey_dir() that holds a time; 0: none. */
+void survey_write_time(const char *name, const char *suffix, int64_t time);
+int64_t survey_read_time(const char *name, const char *suffix);
 
 #endif

@@ -13,19 +13,34 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/backup/backup-destination.c \
 	src/ops/backup/backup-destination.h \
 	src/ops/backup/backup-extract.c \
+	src/ops/backup/backup-images.c \
+	src/ops/backup/backup-images.h \
 	src/ops/backup/backup-label.c \
 	src/ops/backup/backup-label.h \
 	src/ops/backup/backup-point.c \
 	src/ops/backup/backup-point.h \
+	src/ops/backup/backup-settings.c \
+	src/ops/backup/backup-settings.h \
 	src/ops/backup/backup-timers.c \
 	src/ops/backup/backup-tool.c \
 	src/ops/backup/backup-tool.h \
 	src/ops/backup/backup.c \
 	src/ops/backup/backup.h \
+	src/ops/backup/lost-vms.c \
+	src/ops/backup/overwrite.c \
+	src/ops/backup/overwrite.h \
+	src/ops/backup/restore-all.c \
+	src/ops/backup/restore-all.h \
+	src/ops/backup/restore-test.c \
+	src/ops/backup/restore-test.h \
 	src/ops/backup/restore.c \
 	src/ops/backup/restore.h \
 	src/ops/backup/retention.c \
 	src/ops/backup/retention.h \
+	src/ops/backup/schedule.c \
+	src/ops/backup/schedule.h \
+	src/ops/backup/work-dir.c \
+	src/ops/backup/work-dir.h \
 	src/ops/check/attached-disks.c \
 	src/ops/check/attached-disks.h \
 	src/ops/check/definition-check.c \
@@ -56,12 +71,16 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster/target-role.h \
 	src/ops/data/clone.c \
 	src/ops/data/clone.h \
+	src/ops/data/export.c \
+	src/ops/data/export.h \
 	src/ops/data/firmware-state.c \
 	src/ops/data/firmware-state.h \
 	src/ops/data/move-disk.c \
 	src/ops/data/move-disk.h \
 	src/ops/data/move-file.c \
 	src/ops/data/move-file.h \
+	src/ops/data/new-disk.c \
+	src/ops/data/new-disk.h \
 	src/ops/data/new-vm.c \
 	src/ops/data/new-vm.h \
 	src/ops/data/session-checks.c \
@@ -71,8 +90,13 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/data/snapshot-delete.c \
 	src/ops/data/snapshot-layers.c \
 	src/ops/data/snapshot-revert.c \
+	src/ops/data/snapshot-storage.c \
 	src/ops/data/snapshot.c \
 	src/ops/data/snapshot.h \
+	src/ops/data/storage-snapshots.c \
+	src/ops/data/storage-snapshots.h \
+	src/ops/data/storage.c \
+	src/ops/data/storage.h \
 	src/ops/data/tools.c \
 	src/ops/data/tools.h \
 	src/ops/definition/baseline-cpu.c \

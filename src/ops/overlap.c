@@ -54,6 +54,7 @@ static const operation operations[] = {
     {"remove", EXCLUSIVE, false},
     {"resize", EXCLUSIVE, false},
     {"restore", EXCLUSIVE, true},
+    {"restore --rehearse", FREE, true},
     {"snapshot create", EXCLUSIVE, false},
     {"snapshot delete", EXCLUSIVE, true},
     {"snapshot revert", EXCLUSIVE, false},

@@ -20,4 +20,26 @@ bool qm__backup_failures_store(GHashTable *reasons, int64_t deadline,
  * good backup, at @backup_us, is newer. */
 const char *qm__backup_failure(const char *value, int64_t backup_us);
 
+/* The last rehearsed restore is kept likewise, as "TIME VERDICT DETAIL". */
+#define QM_META_RESTORE_TEST "quickmig-restore-test"
+
+typedef enum {
+    QM_RESTORE_FAILED,
+    QM_RESTORE_UNCONFIRMED, /* it has run, but has no guest agent to ask */
+    QM_RESTORE_PASSED,
+} qm_restore_verdict;
+
+typedef struct {
+    int64_t time_us; /* 0: there was none */
+    qm_restore_verdict verdict;
+    const char *detail;
+} qm_restore_test;
+
+const char *qm__restore_verdict_name(qm_restore_verdict verdict);
+/* @test NULL removes it. */
+bool qm__restore_test_store(const char *resource, const qm_restore_test *test,
+                            int64_t deadline, GError **error);
+/* Its detail points into @value, which may be NULL. */
+qm_restore_test qm__restore_test(const char *value);
+
 #endif

@@ -9,6 +9,8 @@
 #include "base/fail.h"
 #include "backup-failure.h"
 #include "internal.h"
+#include "backup-schedule.h"
+#include "base/strv.h"
 
 static void
 resource_free(void *data)
@@ -17,6 +19,7 @@ resource_free(void *data)
 
     g_free(r->id);
     g_free(r->backup_failure);
+    g_free(r->restore_test);
     qm__config_unref(r->config);
     g_free(r);
 }
@@ -28,6 +31,7 @@ resource_new(const qm_cib_rsc *rsc, const qm_given *given)
 
     r->id = g_strdup(rsc->id);
     r->backup_failure = g_strdup(qm__attr(rsc->meta, QM_META_BACKUP_FAILED));
+    r->restore_test = g_strdup(qm__attr(rsc->meta, QM_META_RESTORE_TEST));
     r->config = qm__given_config(given, rsc->id);
     r->params = qm__config_params(r->config);
     r->vault = r->params->vault;
@@ -38,10 +42,18 @@ GPtrArray *
 qm__cib_vms(const qm_cib *cib, const qm_given *given)
 {
     GPtrArray *list = g_ptr_array_new_with_free_func(resource_free);
+    g_auto(qm_backup_schedule) schedule = {0};
+    int64_t owed_us;
 
     QM_EACH (r, cib->primitives)
         if (r->vm)
             g_ptr_array_add(list, resource_new(r, given));
+    if (!qm__backup_schedule_read(cib, &schedule))
+        return list;
+    owed_us = qm__backup_schedule_owed(&schedule, g_get_real_time());
+    QM_EACH_IN (qm_resource, r, list)
+        if (!qm__strv_has(schedule.exclude, r->id))
+            r->backup_owed_us = owed_us;
     return list;
 }
 

@@ -142,6 +142,8 @@ typedef struct {
     const qm_params *params; /* of @config */
     const char *vault;       /* the same as in @params; NULL: not set */
     char *backup_failure;    /* see backup-failure.h; may be NULL */
+    char *restore_test;      /* likewise */
+    int64_t backup_owed_us;  /* see backup-schedule.h */
 } qm_resource;
 
 /* The parameters of one VM on this node.  NOT_FOUND; INVALID: its vault is. */

@@ -7,6 +7,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/attribute-batch.h \
 	src/pacemaker/backup-failure.c \
 	src/pacemaker/backup-failure.h \
+	src/pacemaker/backup-schedule.c \
+	src/pacemaker/backup-schedule.h \
 	src/pacemaker/carrier-ties.c \
 	src/pacemaker/carrier.c \
 	src/pacemaker/carrier.h \
@@ -42,6 +44,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/edit/temporary.h \
 	src/pacemaker/edit/vm-config.c \
 	src/pacemaker/edit/vm-config.h \
+	src/pacemaker/edit/vm-settings.c \
+	src/pacemaker/edit/vm-settings.h \
 	src/pacemaker/edit/vm-size.c \
 	src/pacemaker/edit/vm-size.h \
 	src/pacemaker/fail-count.c \

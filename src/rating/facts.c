@@ -50,7 +50,7 @@ static const struct {
     {"yields", QM_FEATURE_YIELDS},     {"vhost", QM_FEATURE_VHOST},
     {"reserves", QM_FEATURE_RESERVES}, {"direct", QM_FEATURE_DIRECT},
     {"lenient", QM_FEATURE_LENIENT},   {"idle", QM_FEATURE_IDLE},
-    {"timers", QM_FEATURE_TIMERS},
+    {"timers", QM_FEATURE_TIMERS},     {"schedule", QM_FEATURE_SCHEDULE},
 };
 
 static uint64_t

@@ -18,14 +18,15 @@ typedef enum {
     QM_FEATURE_RESERVES = 1 << 2, /* supports reserve_disks */
     QM_FEATURE_DIRECT =
         1 << 3, /* migrates directly, and measures dirty rates */
-    QM_FEATURE_LENIENT = 1 << 4, /* runs VMs whose parameters are invalid */
-    QM_FEATURE_IDLE = 1 << 8,    /* has working copies of VMs that are off */
-    QM_FEATURE_TIMERS = 1 << 9,  /* announces its scheduled backups */
+    QM_FEATURE_LENIENT = 1 << 4,   /* runs VMs whose parameters are invalid */
+    QM_FEATURE_IDLE = 1 << 8,      /* has working copies of VMs that are off */
+    QM_FEATURE_TIMERS = 1 << 9,    /* announces its scheduled backups */
+    QM_FEATURE_SCHEDULE = 1 << 10, /* follows the backup schedule */
 } qm_feature;
 #define QM_FEATURES                                                            \
     (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
      QM_FEATURE_DIRECT | QM_FEATURE_IDLE | QM_FEATURE_LENIENT |                \
-     QM_FEATURE_TIMERS)
+     QM_FEATURE_TIMERS | QM_FEATURE_SCHEDULE)
 
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */

@@ -12,7 +12,7 @@
 #include <json-glib/json-glib.h>
 #include "base/fail.h"
 #include "base/refuse.h"
-#include "virt/json-walk.h"
+#include "base/json-walk.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "disk/image-header.h"

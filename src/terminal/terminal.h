@@ -64,8 +64,11 @@ typedef struct {
     gboolean full, no_compress, local, forget, new_destination; /* backup */
     gint keep, keep_daily, keep_weekly, keep_monthly;
     char *point, *as, *to; /* of a restore */
-    gboolean delete_old;
-    char *since; /* of events */
+    gboolean delete_old, rehearse, start;
+    char *scratch;
+    GStrv disks, exclude, node_map, storage_map;
+    char *at, *days, *bandwidth; /* of the backup schedule */
+    char *since;                 /* of events */
     gboolean heartbeat;
     GStrv args;                     /* what is no option */
     const struct cli_option *table; /* the options that were parsed */

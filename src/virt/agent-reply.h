@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
-#include "json-walk.h"
+#include "base/json-walk.h"
 
 #define QM_AGENT_PING     "{\"execute\":\"guest-ping\"}"
 #define QM_AGENT_SHUTDOWN "{\"execute\":\"guest-shutdown\"}"

@@ -25,8 +25,6 @@ src_libqmcore_la_SOURCES += \
 	src/virt/health.h \
 	src/virt/inventory.c \
 	src/virt/inventory.h \
-	src/virt/json-walk.c \
-	src/virt/json-walk.h \
 	src/virt/live.c \
 	src/virt/live.h \
 	src/virt/pools.c \

@@ -16,7 +16,7 @@
 #include "base/poll-interval.h"
 #include "base/runtime.h"
 #include "base/uuid-text.h"
-#include "json-walk.h"
+#include "base/json-walk.h"
 #include "virt-migrate.h"
 #include "vm-internal.h"
 

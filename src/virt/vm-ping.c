@@ -10,7 +10,7 @@
 #include <string.h>
 #include <json-glib/json-glib.h>
 #include "base/fail.h"
-#include "json-walk.h"
+#include "base/json-walk.h"
 #include "base/timeouts.h"
 #include "vm-internal.h"
 #include "vm-ping.h"

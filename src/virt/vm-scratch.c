@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Invariant: only a domain with a scratch UUID is destroyed or undefined here,
- * and none is ever resumed.
+ * and only that of a rehearsed restore ever runs.
  */
 #include "config.h"
 #include <stdlib.h>
@@ -91,6 +91,48 @@ qm__vm_sweep_scratch(qm_vm *vm, int64_t deadline, GError **error)
 
     kill_scratch(QM_SCRATCH_REHEARSAL); /* libvirt may have lost it */
     return ok;
+}
+
+/* --- rehearsed restores -------------------------------------------------- */
+
+static bool
+run_boot(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(virDomain) domain =
+        virDomainCreateXML(conn, args->in, VIR_DOMAIN_START_AUTODESTROY);
+
+    return domain != NULL || qm__vm_failed(vm, "starting it", error);
+}
+
+bool
+qm__vm_boot_scratch(qm_vm *vm, const char *xml, int64_t deadline,
+                    GError **error)
+{
+    static const qm__vm_op op = {"starting it", run_boot, QM_CALL_ONCE};
+
+    return qm__vm_call(vm, &op, xml, deadline, NULL, NULL, error);
+}
+
+static bool
+run_traffic(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    virDomainBlockStatsStruct all;
+
+    if (virDomainBlockStats(args->domain, "", &all, sizeof all) != 0)
+        return false;
+    *(qm_disk_traffic *) args->data =
+        (qm_disk_traffic){(uint64_t) all.rd_bytes, (uint64_t) all.wr_bytes};
+    return true;
+}
+
+bool
+qm__vm_disk_traffic(qm_vm *vm, int64_t deadline, qm_disk_traffic *ret,
+                    GError **error)
+{
+    static const qm__vm_op op = {"reading its disk statistics", run_traffic,
+                                 QM_CALL_DOMAIN};
+
+    return qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret), error);
 }
 
 /* --- probes -------------------------------------------------------------- */

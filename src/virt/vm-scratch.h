@@ -16,6 +16,18 @@ qm__vm_rehearse(qm_vm *vm, const char *xml, int64_t deadline, GError **error);
 /* Removes the scratch domains that a killed process or libvirtd has left. */
 bool qm__vm_sweep_scratch(qm_vm *vm, int64_t deadline, GError **error);
 
+/* Boots the domain for a rehearsed restore.  It ends with @vm's connection. */
+bool qm__vm_boot_scratch(qm_vm *vm, const char *xml, int64_t deadline,
+                         GError **error);
+
+typedef struct {
+    uint64_t read, written; /* bytes */
+} qm_disk_traffic;
+
+/* Of all disks, since the domain's start. */
+bool qm__vm_disk_traffic(qm_vm *vm, int64_t deadline, qm_disk_traffic *ret,
+                         GError **error);
+
 /* Has the QEMU of the domain @xml open the network disks @layers (qm_disk),
  * read-only, with libvirt's secrets.  BUSY: other probes took too long. */
 bool qm__probe_disks(const char *uri, const char *xml, const GPtrArray *layers,

@@ -21,6 +21,7 @@
 #include "base/url.h"
 #include "disk/rbd/rbd.h"
 #include "vault/vault-backend.h"
+#include "pacemaker/edit/vm-settings.h"
 
 void
 fuzz_url(const uint8_t *data, size_t size)
@@ -205,4 +206,29 @@ fuzz_label(const uint8_t *data, size_t size)
     for (char **entry = label.data; entry != NULL && *entry != NULL; entry++)
         FUZZ_CHECK(qm__listed_file_parse(*entry, &file) &&
                    strchr(file.name, '/') == NULL);
+}
+
+void
+fuzz_settings(const uint8_t *data, size_t size)
+{
+    g_autofree char *text = fuzz_text(data, size), *xml = NULL, *after = NULL;
+    g_auto(GStrv) names = g_strsplit("n1=n2 a=vm", " ", 0);
+    g_autoptr(qm_draft) draft = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__settings_rename(text, &(qm_renames){names, names, names}, &xml,
+                             NULL))
+        return;
+    FUZZ_CHECK(qm__cib_parse(
+        "<cib><configuration><resources><primitive "
+        "id='vm'><instance_attributes id='i'>"
+        "<nvpair id='v' name='vault' "
+        "value='/new'/></instance_attributes></"
+        "primitive></resources><constraints/></configuration></cib>",
+        &cib, NULL));
+    draft = qm__draft_new(cib);
+    qm__settings_apply(draft, xml, qm__cib_primitive(cib, "vm"));
+    qm__settings_constrain(draft, xml, cib);
+    after = qm__draft_text(draft);
+    FUZZ_CHECK(strstr(after, "\"/new\"") != NULL);
 }

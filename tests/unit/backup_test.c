@@ -32,7 +32,7 @@ expired_of(const char *history, qm_retention keep)
         qm_backup_point *p;
 
         number = **word == '+' ? number + 1 : 0;
-        p = qm__point_new(dir, number, false);
+        p = qm__point_new(dir, number, QM_POINT_STREAM);
         p->label.time_us =
             (NEW_YEAR + g_ascii_strtoll(*word, NULL, 10) * 86400) * QM_S;
         p->label.uuid = g_strdup(strchr(*word, '?') != NULL ? "other" : "own");

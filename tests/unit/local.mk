@@ -819,6 +819,10 @@ check_PROGRAMS += tests/unit/remote_test
 TESTS += tests/unit/remote_test
 tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/backup_cluster_test
+TESTS += tests/unit/backup_cluster_test
+tests_unit_backup_cluster_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/backup_test
 TESTS += tests/unit/backup_test
 tests_unit_backup_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

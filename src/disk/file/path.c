@@ -14,6 +14,7 @@
 #include "base/fs-cache.h"
 #include "disk/disk.h"
 #include "storage/scsi/attached.h"
+#include "disk/tool-image.h"
 
 typedef struct {
     char *path;
@@ -189,6 +190,23 @@ path_close(qm_open_disk *disk)
     release_io(disk->handle);
 }
 
+/* This host's cache of a device lacks what other nodes have written. */
+static bool
+path_describe(const qm_disk *layer, const qm_disk_host *host,
+              qm_tool_image *image, GError **error)
+{
+    g_autoptr(path_io) io = new_io(layer->path, host->deadline);
+    bool device;
+
+    if (!stat_path(io, error))
+        return false;
+    device = S_ISBLK(io->st.st_mode);
+    qm__tool_image_set(image, "driver", device ? "host_device" : "file",
+                       "filename", layer->path, "cache.direct",
+                       device ? "on" : NULL, NULL);
+    return true;
+}
+
 const qm_disk_ops qm__disk_path_ops = {
     .match = path_match,
     .identity = path_identity,
@@ -196,4 +214,5 @@ const qm_disk_ops qm__disk_path_ops = {
     .open = path_open,
     .read = path_read,
     .close = path_close,
+    .describe = path_describe,
 };

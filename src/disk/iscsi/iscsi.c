@@ -8,6 +8,7 @@
 #include "disk/disk.h"
 #include "storage/scsi/reservation.h"
 #include "base/url.h"
+#include "disk/tool-image.h"
 
 static bool
 log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
@@ -75,10 +76,32 @@ iscsi_close(qm_open_disk *disk)
     qm__lun_close(disk->handle);
 }
 
+/* QEMU takes one portal, so it gets one that answers. */
+static bool
+iscsi_describe(const qm_disk *layer, const qm_disk_host *host,
+               qm_tool_image *image, GError **error)
+{
+    const qm_url *url = layer->url;
+    g_autofree char *number = g_strdup_printf("%d", url->lun);
+    g_autofree char *initiator = NULL;
+    g_autoptr(qm_lun) lun = NULL;
+
+    if (!qm__initiator_name(&initiator, error) ||
+        !log_in(url, host, &lun, error))
+        return false;
+    qm__tool_image_set(image, "driver", "iscsi", "transport", "tcp", "portal",
+                       qm__lun_ways(lun)[0], "target", url->iqn, "lun", number,
+                       "initiator-name", initiator, "user", url->user, NULL);
+    return url->user == NULL ||
+           qm__tool_image_set_secret(image, "password-secret", host,
+                                     qm__url_secret_name(url), error);
+}
+
 const qm_disk_ops qm__disk_iscsi_ops = {
     .match = iscsi_match,
     .identity = iscsi_identity,
     .open = iscsi_open,
     .read = iscsi_read,
     .close = iscsi_close,
+    .describe = iscsi_describe,
 };

@@ -10,6 +10,8 @@
 #include "rbd.h"
 #include "disk/recent-writes.h"
 #include "base/refuse.h"
+#include "disk/tool-image.h"
+#include "base/url.h"
 
 bool
 qm__rbd_is_fenceable(const qm_disk *layer)
@@ -127,6 +129,32 @@ check_fencing(const qm_disk *layer, const qm_disk_host *host,
                       owner->node);
 }
 
+static bool
+describe(const qm_disk *layer, const qm_disk_host *host, qm_tool_image *image,
+         GError **error)
+{
+    g_auto(qm_rbd_source) s = {0};
+    g_auto(GStrv) monitors = NULL;
+
+    if (!qm__rbd_source_read(layer, &s, error))
+        return false;
+    qm__tool_image_set(image, "driver", "rbd", "pool", s.pool, "namespace",
+                       s.space, "image", s.image, "snapshot", image->snapshot,
+                       "user", s.user, "conf", s.config, NULL);
+    monitors = g_strsplit(s.monitors != NULL ? s.monitors : "", ",", 0);
+    for (unsigned i = 0; monitors[i] != NULL; i++) {
+        g_autofree char *host_key = g_strdup_printf("server.%u.host", i);
+        g_autofree char *port_key = g_strdup_printf("server.%u.port", i);
+        const char *port;
+        g_autofree char *name = qm__portal_split(monitors[i], &port);
+
+        qm__tool_image_set(image, host_key, name, port_key,
+                           port != NULL ? port : "0", NULL);
+    }
+    return s.secret == NULL || qm__tool_image_set_secret(image, "key-secret",
+                                                         host, s.secret, error);
+}
+
 const qm_disk_ops qm__disk_rbd_ops = {
     .match = qm__layer_is_rbd,
     .identity = rbd_identity,
@@ -136,4 +164,6 @@ const qm_disk_ops qm__disk_rbd_ops = {
     .recent = add_recent,
     .check_fencing = check_fencing,
     .copy_creates = true,
+    .describe = describe,
+    .images = &qm__rbd_images,
 };

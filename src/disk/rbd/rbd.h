@@ -16,6 +16,8 @@ bool qm__rbd_connect(const qm_disk *layer, const qm_disk_host *host,
 /* Is it an RBD image that only this VM writes to? */
 bool qm__rbd_is_fenceable(const qm_disk *layer);
 
+extern const struct qm_image_ops qm__rbd_images; /* rbd-tool.c */
+
 /* --- rbd-clients.c --- */
 
 #define QM_RBD_ADDRESS_MAX 72 /* bytes, with the final NUL */

@@ -148,45 +148,11 @@ qm__source_lun(const qm_disk *s)
         s->export, strchr(s->export, '/') != NULL ? "" : "/0");
 }
 
-static void
-add_login(xmlNodePtr disk, const qm_url *url)
-{
-    const char *name = qm__url_secret_name(url);
-    xmlNodePtr auth;
-    uuid_t uuid;
-
-    if (url->user == NULL)
-        return;
-    auth = qm__xml_add_with(disk, "auth", "username", url->user, NULL);
-    qm__xml_add_with(auth, "secret", "type", "iscsi",
-                     uuid_parse(name, uuid) == 0 ? "uuid" : "usage", name,
-                     NULL);
-}
-
-/* "host:port", "[v6]:port" */
-static void
-add_host(xmlNodePtr source, const char *portal)
-{
-    const char *colon = strrchr(portal, ':');
-    g_autofree char *address = g_strndup(portal, (gsize) (colon - portal));
-
-    if (address[0] == '[') { /* as libvirt has it */
-        address[strlen(address) - 1] = '\0';
-        memmove(address, address + 1, strlen(address));
-    }
-    qm__xml_add_with(source, "host", "name", address, "port", colon + 1, NULL);
-}
-
 void
 qm__xml_add_lun(xmlNodePtr disk, const qm_url *url)
 {
     g_autofree char *name = g_strdup_printf("%s/%d", url->iqn, url->lun);
-    xmlNodePtr source;
 
-    add_login(disk, url);
-    source = qm__xml_add_with(disk, "source", "protocol", "iscsi", "name", name,
-                              NULL);
-    add_host(source, url->portal);
-    for (char **portal = url->more; portal != NULL && *portal != NULL; portal++)
-        add_host(source, *portal);
+    qm__xml_add_login(disk, url->user, "iscsi", qm__url_secret_name(url));
+    qm__xml_add_server(disk, "iscsi", name, url);
 }

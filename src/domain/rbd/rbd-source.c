@@ -6,6 +6,7 @@
 #include "base/url.h"
 #include "base/xml-walk.h"
 #include "rbd-source.h"
+#include "domain/domxml-internal.h"
 
 bool
 qm__layer_is_rbd(const qm_disk *layer)
@@ -86,4 +87,45 @@ qm__rbd_source_read(const qm_disk *layer, qm_rbd_source *ret, GError **error)
     if (auth != NULL)
         read_auth(auth, ret);
     return true;
+}
+
+char *
+qm__rbd_disk_in(const char *address, const char *name)
+{
+    g_autofree char *image = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_url) url = NULL;
+    g_auto(GStrv) path = NULL;
+    xmlNode *disk =
+        qm__xml_open("<disk type='network'/>", "a disk", &doc, NULL);
+
+    if (disk == NULL || !g_str_has_prefix(address, "ceph://") ||
+        !qm_url_parse(address, &url, NULL))
+        return NULL;
+    path = qm__url_pool_path(url);
+    if (path[1] != NULL || url->portal == NULL)
+        return NULL;
+    image = g_strconcat(path[0], "/", name, NULL);
+    if (url->user != NULL)
+        qm__xml_add_login(disk, url->user, "ceph",
+                          url->secret + strlen(QM_BINARY_SECRET));
+    qm__xml_add_server(disk, "rbd", image, url);
+    return qm__walk_text(doc, disk);
+}
+
+char *
+qm__rbd_disk_beside(const qm_disk *model, const char *name)
+{
+    g_autofree char *pool = NULL, *image = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *disk = qm__xml_open(model->xml, "a disk", &doc, NULL);
+
+    if (disk == NULL || model->export == NULL)
+        return NULL;
+    pool = g_path_get_dirname(model->export);
+    image = g_strconcat(pool, "/", name, NULL);
+    qm__xml_drop_all(disk,
+                     "driver | backingStore | source/@index | source/snapshot");
+    qm__xml_set(qm__xml_child(disk, "source"), "name", image);
+    return qm__walk_text(doc, disk);
 }

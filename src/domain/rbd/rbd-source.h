@@ -24,4 +24,9 @@ qm__rbd_source_read(const qm_disk *layer, qm_rbd_source *ret, GError **error);
 void qm__rbd_source_clear(qm_rbd_source *source);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_rbd_source, qm__rbd_source_clear)
 
+/* A <disk> on the raw image @name in the pool at @address, or beside @model.
+ * NULL: that is no pool.  The caller frees. */
+char *qm__rbd_disk_in(const char *address, const char *name);
+char *qm__rbd_disk_beside(const qm_disk *model, const char *name);
+
 #endif

@@ -11,6 +11,7 @@
 #include <libxml/xpath.h>
 #include "base/uuid-text.h"
 #include "scratch-internal.h"
+#include "base/strv.h"
 
 /* The rest of a UUID is the kind and a hash of the host's name: hosts may share
  * the directory of TPM states. */
@@ -31,6 +32,7 @@ qm__scratch_name(qm_scratch_kind kind)
         [QM_SCRATCH_REHEARSAL] = "quickmig-rehearsal",
         [QM_SCRATCH_VALIDATION] = "quickmig-validation",
         [QM_SCRATCH_PROBE] = "quickmig-probe",
+        [QM_SCRATCH_RESTORE] = "quickmig-restore-test",
     };
 
     return names[kind];
@@ -523,6 +525,33 @@ char *
 qm__scratch_text(const qm_scratch *s)
 {
     return qm__domxml_text(s->xml->doc);
+}
+
+char *
+qm__scratch_for_boot(qm_scratch *s, char *const *copies)
+{
+    xmlNode *root = xmlDocGetRootElement(s->xml->doc);
+
+    set_identity(root, QM_SCRATCH_RESTORE);
+    qm__xml_drop_all(
+        root, "devices/interface | devices/filesystem | devices/vsock | "
+              "devices/smartcard | devices/crypto | "
+              "cputune | numatune | vcpu/@cpuset | seclabel | on_poweroff | "
+              "on_reboot | on_crash | *[local-name()='override']");
+    for (guint i = 0; i < s->disks->len; i++) {
+        const qm_disk *disk = s->disks->pdata[i];
+        const char *path =
+            disk->target != NULL ? qm__strv_value(copies, disk->target) : NULL;
+        xmlNode *node = s->xml->disks->pdata[i];
+
+        qm__xml_drop(node, "source", "auth", "driver", NULL);
+        (void) qm__xml_add(node, "source");
+        if (path != NULL)
+            qm__xml_set_file(node, path, "qcow2");
+        else
+            qm__walk_drop(node);
+    }
+    return qm__scratch_text(s);
 }
 
 /* A definition that a kill leaves behind names the VM's disks. */

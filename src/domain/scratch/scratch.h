@@ -14,6 +14,7 @@ typedef enum {
     QM_SCRATCH_REHEARSAL,  /* transient and paused */
     QM_SCRATCH_VALIDATION, /* defined for a moment, never started */
     QM_SCRATCH_PROBE,      /* transient and paused; only network disks */
+    QM_SCRATCH_RESTORE,    /* transient; boots copies of the disks */
 } qm_scratch_kind;
 
 /* A host has one domain of each kind at most. */
@@ -73,6 +74,11 @@ void qm__scratch_note_inspected(qm_scratch *scratch, const char *format, ...)
     G_GNUC_PRINTF(2, 3);
 void qm__scratch_set_nvram(qm_scratch *scratch, const char *path);
 char *qm__scratch_text(const qm_scratch *scratch);
+
+/* The XML for a guest that really runs, and so must reach nothing of the host.
+ * @copies: "vda=PATH" of qcow2 images; it has no other disks.  The caller
+ * frees. */
+char *qm__scratch_for_boot(qm_scratch *scratch, char *const *copies);
 
 /* @xml under the identity for validation, in a form that cannot start. */
 bool qm__scratch_for_validation(const char *xml, char **ret, GError **error);

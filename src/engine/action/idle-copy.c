@@ -302,7 +302,9 @@ compare(qm_engine *e, GError **error)
     if (!qm__data_job_recover(e, error))
         return false;
     if (e->record.state == QM_STATE_OFF &&
-        ((complete && !store_edits(e, error)) || !qm__journal_run(e, error) ||
+        ((complete && !store_edits(e, error)) ||
+         (qm__journal_can_run(e->sources->data.journal, NULL) &&
+          !qm__journal_run(e, error)) ||
          !check_images(e, error)))
         return false;
     if (!define(e, &why)) {

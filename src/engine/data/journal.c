@@ -14,6 +14,7 @@
 #include "domain/edit/identity.h"
 #include "engine/definition/disk-sources.h"
 #include "base/strv.h"
+#include "disk/images.h"
 
 #define BETWEEN "\x1f" /* in no XML, so in no path or name */
 #define QEMU_IMG(e, error, ...)                                                \
@@ -113,7 +114,7 @@ store_firmware(qm_engine *e, const qm_fw_item *item, const char *from,
                            "firmware state restored", error);
 }
 
-/* A later step removes the file. */
+/* A later step removes the file, unless it is required. */
 static bool
 set_firmware(qm_engine *e, char **a, GError **error)
 {
@@ -122,7 +123,8 @@ set_firmware(qm_engine *e, char **a, GError **error)
     bool ok = qm__firmware_parse(e->xml, &files, error);
 
     qm__fw_items(&files, items);
-    if (ok && item->path != NULL && qm__file_may_exist(a[1]))
+    if (ok && item->path != NULL &&
+        (a[2][0] != '\0' || qm__file_may_exist(a[1])))
         ok = store_firmware(e, item, a[1], error);
     return ok;
 }
@@ -149,6 +151,19 @@ set_genid(qm_engine *e, char **a, GError **error)
             qm__sources_reload(e, error));
 }
 
+static bool
+roll_back(qm_engine *e, char **a, GError **error)
+{
+    g_autoptr(qm_disk) disk = qm__disk_named(e->xml, a[0]);
+    qm_disk_host host = qm__engine_disk_host(e, e->t.work);
+
+    if (disk == NULL || qm__disk_type(disk)->images == NULL)
+        return qm__refuse(error, "disk %s has no snapshot %s", a[0], a[1]);
+    host.deadline = e->t.work;
+    return qm__disk_type(disk)->images->change(disk, &host, QM_IMAGE_ROLL_BACK,
+                                               a[1], error);
+}
+
 static const struct {
     const char *name; /* stored */
     bool (*run)(qm_engine *e, char **arguments, GError **error);
@@ -162,6 +177,8 @@ static const struct {
     [QM_STEP_FIRMWARE] = {"firmware", set_firmware},
     [QM_STEP_REMOVE] = {"remove", remove_file},
     [QM_STEP_GENID] = {"genid", set_genid},
+    [QM_STEP_ROLL_BACK] = {"rollback", roll_back},
+    [QM_STEP_OVERWRITE] = {"overwrite", NULL},
 };
 
 void
@@ -173,6 +190,32 @@ qm__journal_add(GStrv *journal, qm_step_kind kind, const char *a, const char *b,
                   c != NULL ? c : "", NULL);
 
     qm__strv_append(journal, step);
+}
+
+GStrv
+qm__journal_overwrites(GStrv journal)
+{
+    GStrv disks = NULL;
+
+    for (; journal != NULL && *journal != NULL; journal++) {
+        g_auto(GStrv) words = g_strsplit(*journal, BETWEEN, 0);
+
+        if (g_strv_length(words) == 4 &&
+            strcmp(words[0], steps[QM_STEP_OVERWRITE].name) == 0)
+            qm__strv_append(&disks, words[1]);
+    }
+    return disks;
+}
+
+bool
+qm__journal_can_run(GStrv journal, GError **error)
+{
+    g_auto(GStrv) disks = qm__journal_overwrites(journal);
+
+    return disks == NULL || qm__refuse(error,
+                                       "disk %s is only partly restored: let "
+                                       "quickmig restore finish, or repeat it",
+                                       disks[0]);
 }
 
 static bool
@@ -194,6 +237,8 @@ qm__journal_run(qm_engine *e, GError **error)
 
     if (journal == NULL)
         return true;
+    if (!qm__journal_can_run(journal, error))
+        return false;
     for (char **step = journal; *step != NULL; step++) {
         if (!run_step(e, *step, error))
             return qm__fail_prefixed(

@@ -104,20 +104,30 @@ left_at(qm_inspection *in, const qm_status_node *n)
 /* Two nodes that lose each other both see the other one fail, so a failure
  * counts once it is fenced.  The fencing is recorded first, because the failure
  * is sent at once. */
+static bool
+record_fencing(qm_inspection *in, const qm_status_node *n, int64_t left)
+{
+    int64_t fenced = left != 0 || !n->online || qm__passed(in->deep_due)
+                         ? new_fencing(in, n->name)
+                         : 0;
+
+    if (fenced == 0)
+        return false;
+    qm__problem_record(in, fenced, QM_EV_NODE_FENCED, n->name, NULL, NULL);
+    record_failure(in, n->name, MIN(left != 0 ? left : fenced, fenced - 1));
+    return true;
+}
+
 static void
 inspect_node(round_state *r, const qm_status_node *n)
 {
     qm_inspection *in = r->in;
     int64_t left = left_at(in, n);
-    int64_t fenced = left != 0 || !n->online || qm__passed(in->deep_due)
-                         ? new_fencing(in, n->name)
-                         : 0;
     bool unfenceable =
         n->unclean && qm__cannot_fence(r->snapshot.monitor, n->name);
 
-    if (fenced != 0) {
-        qm__problem_record(in, fenced, QM_EV_NODE_FENCED, n->name, NULL, NULL);
-        record_failure(in, n->name, MIN(left != 0 ? left : fenced, fenced - 1));
+    if (record_fencing(in, n, left)) {
+        r->starting = true;
     } else if (unfenceable ||
                (n->unclean && g_get_real_time() - left > UNFENCED)) {
         g_autofree char *fix = qm__fencing_fix(n->name, true);
@@ -130,7 +140,7 @@ inspect_node(round_state *r, const qm_status_node *n)
     } else if (n->online && !n->unclean) {
         qm__problem_gone(in, 0, QM_EV_NODE_RETURNED, n->name);
     }
-    r->starting |= fenced != 0 || (n->unclean && !unfenceable);
+    r->starting |= n->unclean && !unfenceable;
     r->recovering |= qm__problem_find(in, QM_EV_NODE_FENCED, n->name) != NULL;
 }
 
@@ -269,8 +279,22 @@ end_leftovers(const round_state *r)
                    qm__cib_primitive(r->snapshot.cib, ev->subject) == NULL) {
             end_problems(r->in, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_BACKUP_OK, ev->subject);
+            qm__problem_gone(r->in, 0, QM_EV_RESTORE_TEST_OK, ev->subject);
         }
     }
+}
+
+/* A fencing may end just as the quorum does. */
+static void
+inspect_minority(round_state *r)
+{
+    const qm_status *status = r->snapshot.monitor;
+
+    QM_EACH (n, status->hosts)
+        if (!n->online && !n->unclean)
+            (void) record_fencing(r->in, n, left_at(r->in, n));
+    if (!status->stop_all)
+        report_partition(r);
 }
 
 static void
@@ -305,8 +329,8 @@ qm__inspect_cluster(void *inspection)
         qm__inspect_again_in(r.in, 0);
     else if (status->quorum || status->ignores_quorum)
         inspect(&r);
-    else if (!status->stop_all)
-        report_partition(&r);
+    else
+        inspect_minority(&r);
     qm__snapshot_clear(&r.snapshot);
     qm__inspection_end(r.in);
 }

@@ -58,6 +58,11 @@ record_event(const runner *r, const qm_vm_ref *ref, const GError *why)
 {
     if (ref->resource == NULL || r->batch->each.dry_run)
         return;
+    if (why == NULL && r->batch->each.dir == NULL &&
+        ref->restore_test != NULL &&
+        qm__restore_test_store(ref->resource, NULL, qm__op_deadline(r->ctx),
+                               NULL))
+        qm__ev_resolve(QM_EV_RESTORE_TEST_OK, ref->resource, NULL);
     if (why == NULL)
         qm__ev_resolve(QM_EV_BACKUP_OK, ref->resource, NULL);
     else if (r->batch->each.dir != NULL) /* the reporter would find it later */
@@ -107,14 +112,16 @@ attempt(runner *r, job *j)
     request.vm = j->ref->resource != NULL ? j->ref->resource : j->ref->vault;
     if (!qm__passed(j->due))
         g_usleep((gulong) qm__remaining(j->due));
-    while (r->batch->local && qm__rush_lasts() && !qm__op_cancelled(r->ctx) &&
-           !qm__passed(until))
+    while ((r->batch->local || r->batch->once) && qm__rush_lasts() &&
+           !qm__op_cancelled(r->ctx) && !qm__passed(until))
         g_usleep(QM_S);
     if (qm__op_cancelled(r->ctx)) {
         g_set_error(&why, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
     } else if (!qm__data_run(r->ctx, &qm__remote_backup, request.vm, &request,
                              &result, &why) &&
                will_retry(j, result.retry)) {
+        if (r->batch->once)
+            return true;
         qm__op_begin_changes(r->ctx);
         if (first)
             qm__op_progress(r->ctx, "%s: retrying later: %s", request.vm,

@@ -12,6 +12,8 @@ typedef struct {
     qm_backup_request each; /* without its vm */
     GStrv vms;              /* NULL: all */
     bool local;             /* only those that this node has */
+    bool once; /* one that is migrating is left to the caller, without a result
+                */
     /* Called once for each VM.  @why NULL: it has succeeded. */
     void (*done)(void *opaque, const char *vm, const qm_backup_result *result,
                  const GError *why);

@@ -67,7 +67,8 @@ reset_checkpoints(const qm_backup_point *p, GError **error)
     g_autofree char *path =
         g_strconcat(p->dir, strrchr(dir, '/'), ".cpt", NULL); /* VM.cpt */
 
-    return list_checkpoints(path, p->number, error);
+    return p->kind == QM_POINT_IMAGE ||
+           list_checkpoints(path, p->number, error);
 }
 
 static bool
@@ -121,14 +122,10 @@ clean_chain(const char *chain)
     if (!qm__dir_list(chain, &names, NULL))
         return;
     for (char **name = names; *name != NULL; name++) {
-        int64_t number = qm__point_number_of(*name);
+        g_autoptr(qm_backup_point) p = qm__point_of_file(chain, *name);
 
-        if (number > 0 && g_str_has_suffix(*name, QM_INCOMPLETE)) {
-            g_autoptr(qm_backup_point) p =
-                qm__point_new(chain, (unsigned) number, false);
-
+        if (p->number > 0 && g_str_has_suffix(*name, QM_INCOMPLETE))
             qm__increment_end(p);
-        }
     }
 }
 

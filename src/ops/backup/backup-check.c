@@ -13,6 +13,7 @@
 #include "base/share.h"
 #include "base/strv.h"
 #include "ops/data/tools.h"
+#include "base/pace.h"
 
 #define BLOCK      65536
 #define CHUNK      (16 * BLOCK)
@@ -25,6 +26,7 @@ typedef struct {
     qm_share *io;
     int fd;
     off_t at, size;
+    uint64_t read; /* bytes, without holes */
     uint32_t checksum;
     uint8_t data[CHUNK];
 } reader;
@@ -60,6 +62,7 @@ add_chunk(reader *r)
             return false;
         done += (size_t) n;
     }
+    r->read += length;
     for (size_t i = 0; i < length; i += BLOCK)
         add_block(r, r->data + i, MIN(length - i, BLOCK));
     if (r->checksum != before)
@@ -77,6 +80,7 @@ read_checksum(qm_session *s, const char *path, qm_listed_file *file,
     g_autoptr(qm_share) io = qm__share_new(path, qm__deadline_in(READ_TIME));
     g_autofree char *doing = g_strconcat("checking ", file->name, NULL);
     g_autofree reader *r = g_new0(reader, 1);
+    qm_pace pace = {.rate = s->bandwidth};
     int64_t poll_due = 0, report_due = 0;
     bool ok;
 
@@ -85,7 +89,11 @@ read_checksum(qm_session *s, const char *path, qm_listed_file *file,
     r->fd = qm__share_openat(io, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0);
     ok = r->fd >= 0 || qm__share_failed(io, "cannot read", path, error);
     while (ok && r->at < r->size) {
-        ok = add_chunk(r) || qm__share_failed(io, "cannot read", path, error);
+        if (qm__pace_is_ahead(&pace, r->read, qm__now()))
+            g_usleep(50 * QM_MS);
+        else
+            ok = add_chunk(r) ||
+                 qm__share_failed(io, "cannot read", path, error);
         if (ok && qm__passed(poll_due)) {
             poll_due = qm__deadline_in(POLL_EVERY);
             qm__report_percent(s, doing,
@@ -263,4 +271,58 @@ qm__points_warn(const qm_op_context *ctx, const GPtrArray *points)
             qm__op_warn(ctx, "backup %s is damaged: %s", p->id, p->damage);
         last = p->damage;
     }
+}
+
+/* @points: all others; @index of them are older. */
+static bool
+refuse_damaged(const qm_backup_point *point, qm_checker *checker,
+               const GPtrArray *points, guint index, GError **error)
+{
+    while (index-- > 0) {
+        qm_backup_point *p = points->pdata[index];
+
+        if (!qm__point_check(checker, p, error))
+            return false;
+        if (p->damage == NULL)
+            return qm__refuse(error,
+                              "backup %s is damaged: %s; the last sound one "
+                              "before it is --point %s",
+                              point->id, point->damage, p->id);
+    }
+    return qm__refuse(error,
+                      "backup %s is damaged: %s; no earlier one is sound",
+                      point->id, point->damage);
+}
+
+bool
+qm__point_choose(qm_session *s, const char *dir, const char *vm, const char *id,
+                 qm_backup_point **ret, GError **error)
+{
+    g_auto(qm_checker) checker = {.session = s, .thorough = true};
+    g_autoptr(qm_backup_point) point = NULL;
+    g_autoptr(GPtrArray) points = NULL;
+    guint i;
+
+    if (!qm__points_find(dir, vm, &points, error))
+        return qm__fail_prefixed(error, "on %s: ", g_get_host_name());
+    for (i = points->len; point == NULL && i-- > 0;)
+        if (id == NULL ||
+            strcmp(id, ((qm_backup_point *) points->pdata[i])->id) == 0)
+            point = g_ptr_array_steal_index(points, i);
+    if (point == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "%s on %s has no %sbackup of %s", dir,
+                        g_get_host_name(), id != NULL ? "such " : "", vm);
+    qm__points_warn(s->ctx, points);
+    if (!qm__point_check(&checker, point, error))
+        return false;
+    if (point->damage != NULL)
+        return refuse_damaged(point, &checker, points, i, error);
+    if (point->label.data == NULL)
+        qm__op_warn(s->ctx,
+                    "backup %s has no checksums of quickmig's, so damage may "
+                    "go unnoticed",
+                    point->id);
+    *ret = g_steal_pointer(&point);
+    return true;
 }

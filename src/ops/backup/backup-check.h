@@ -30,4 +30,9 @@ bool qm__points_check(qm_session *s, GPtrArray *points, bool thorough,
 /* One warning for each cause. */
 void qm__points_warn(const qm_op_context *ctx, const GPtrArray *points);
 
+/* Finds backup @id of @vm (NULL: the newest), and reads all of it.  REFUSED: it
+ * is damaged. */
+bool qm__point_choose(qm_session *s, const char *dir, const char *vm,
+                      const char *id, qm_backup_point **ret, GError **error);
+
 #endif

@@ -16,7 +16,7 @@
 #include "base/xml-query.h"
 #include "base/share.h"
 #include "ops/data/tools.h"
-#include "virt/json-walk.h"
+#include "base/json-walk.h"
 
 #define FRAME           40 /* bytes: "KIND START LENGTH\r\n" */
 #define HEADER_MAX      4096
@@ -42,12 +42,14 @@ read_firmware(qm_backup_contents *c, GError **error)
             g_autofree char *prefix = g_strconcat(name, ".", NULL);
 
             g_free(path); /* virtnbdbackup's own copy */
-            path = c->point->copy ? g_build_filename(c->point->dir, name, NULL)
-                                  : qm__point_file(c->point, prefix, "");
+            path = c->point->kind == QM_POINT_COPY
+                       ? g_build_filename(c->point->dir, name, NULL)
+                       : qm__point_file(c->point, prefix, "");
         }
         if (qm__file_may_exist(path) &&
             !qm__file_read(path, FILE_MAX, &c->firmware.items[i], error))
             return false;
+        c->firmware_files[i] = g_steal_pointer(&path);
     }
     return true;
 }
@@ -79,6 +81,8 @@ qm__backup_open(const qm_backup_point *p, qm_backup_contents *ret,
     if (!qm__file_read(path, FILE_MAX, &xml, error))
         return false;
     ret->xml = g_strdup(g_bytes_get_data(xml, NULL));
+    ret->definition =
+        p->label.definition != NULL ? p->label.definition : ret->xml;
     if (!qm__disks_parse(ret->xml, &all, error))
         return false;
     QM_EACH_IN (qm_disk, d, all)
@@ -93,6 +97,8 @@ qm__backup_open(const qm_backup_point *p, qm_backup_contents *ret,
 void
 qm__backup_contents_clear(qm_backup_contents *contents)
 {
+    for (int i = 0; i < QM_FW_ITEMS; i++)
+        g_free(contents->firmware_files[i]);
     g_free(contents->xml);
     g_clear_pointer(&contents->disks, g_ptr_array_unref);
     qm__firmware_state_clear(&contents->firmware);
@@ -271,7 +277,8 @@ run_restore(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
         if (!qm__stream_check(data, disk, error))
             return false;
     }
-    if (!qm__store_text(config, "<domain><os/><devices/></domain>", error) ||
+    if (!qm__need_tool("virtnbdrestore", "virtnbdbackup", error) ||
+        !qm__store_text(config, "<domain><os/><devices/></domain>", error) ||
         !write_image_options(p, disk, links, error))
         return false;
     sequence = link_files(p, disk, links, &checksums);
@@ -283,6 +290,25 @@ run_restore(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
                         NULL, error);
 }
 
+/* False: it is a stream.  The headers' backing files are not followed. */
+static bool
+open_directly(const qm_backup_point *p, const qm_disk *disk,
+              qm_tool_image *image)
+{
+    bool chain = p->kind == QM_POINT_IMAGE;
+
+    if (!chain && g_strcmp0(disk->format, "raw") != 0)
+        return false;
+    for (unsigned n = chain ? p->number + 1 : 1; n-- > 0;) {
+        g_autofree char *path = qm__point_data(p, disk, n);
+
+        qm__tool_image_add_file(image, path, chain ? "qcow2" : "raw");
+    }
+    if (chain)
+        qm__tool_image_end_chain(image);
+    return true;
+}
+
 bool
 qm__backup_extract(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
                    const char *path, const char *format, GError **error)
@@ -291,7 +317,7 @@ qm__backup_extract(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
         g_strdup_printf("%s/restore.%d", qm__run_dir(), (int) getpid());
     g_autofree char *dir = g_strconcat(path, ".d", NULL);
     g_autofree char *image = g_build_filename(dir, disk->target, NULL);
-    g_autofree char *raw = qm__point_data(p, disk, 0);
+    g_auto(qm_tool_image) direct = {0};
     qm_disk from = {
         .target = disk->target, .format = disk->format, .path = image};
     bool ok;
@@ -299,10 +325,9 @@ qm__backup_extract(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
     qm__session_fills(s, path);
     if (!qm__file_remove(path, error))
         return false;
-    if (g_strcmp0(disk->format, "raw") == 0) {
-        from.path = raw;
-        return qm__image_copy(s, &from, path, format, error);
-    }
+    if (open_directly(p, disk, &direct))
+        return qm__image_convert(s, disk->target, &direct,
+                                 QM_ARGV("-O", format), path, error);
     if (g_strcmp0(disk->format, "qcow2") != 0)
         return qm__refuse(error,
                           "disk %s of the backup is neither qcow2 nor raw",
@@ -317,4 +342,38 @@ qm__backup_extract(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
     (void) qm__file_remove(links, NULL); /* else the next restore does */
     (void) qm__file_remove(dir, NULL);
     return ok;
+}
+
+bool
+qm__backup_image(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
+                 qm_work_dir *work, qm_tool_image *image, GError **error)
+{
+    g_autofree char *path = NULL;
+
+    if (open_directly(p, disk, image))
+        return true;
+    if (!qm__work_dir_make(work, error))
+        return false;
+    path = g_strconcat(work->path, "/", disk->target, ".qcow2", NULL);
+    qm__tool_image_add_file(image, path, "qcow2");
+    return qm__backup_extract(s, p, disk, path, "qcow2", error);
+}
+
+bool
+qm__backup_write(qm_session *s, const qm_backup_point *p, const qm_new_vm *vm,
+                 const char *scratch, GError **error)
+{
+    QM_EACH_IN (const qm_new_disk, d, vm->disks) {
+        g_auto(qm_work_dir) work = {.parent = scratch};
+        g_auto(qm_tool_image) image = {0};
+        const qm_disk *to = d->staged;
+
+        if (to->file
+                ? !qm__backup_extract(s, p, d->original, to->path, to->format,
+                                      error)
+                : !qm__backup_image(s, p, d->original, &work, &image, error) ||
+                      !qm__storage_write(s, &image, to, error))
+            return false;
+    }
+    return true;
 }

@@ -9,16 +9,28 @@
 #define LABEL_MAX (4 << 20)
 
 qm_backup_point *
-qm__point_new(const char *dir, unsigned number, bool copy)
+qm__point_new(const char *dir, unsigned number, qm_point_kind kind)
 {
     qm_backup_point *p = g_new0(qm_backup_point, 1);
     g_autofree char *chain = g_path_get_basename(dir);
 
     *p = (qm_backup_point){.dir = g_strdup(dir),
                            .number = number,
-                           .copy = copy,
+                           .kind = kind,
                            .id = g_strdup_printf("%s/%u", chain, number)};
     return p;
+}
+
+qm_backup_point *
+qm__point_of_file(const char *dir, const char *name)
+{
+    int64_t number = qm__point_number_of(name);
+
+    return qm__point_new(dir, (unsigned) MAX(number, 0),
+                         number < 0 ? QM_POINT_COPY
+                         : strstr(name, QM_CHECKPOINT) != NULL
+                             ? QM_POINT_STREAM
+                             : QM_POINT_IMAGE);
 }
 
 void
@@ -36,9 +48,12 @@ qm__point_free(void *point)
 char *
 qm__point_file(const qm_backup_point *p, const char *prefix, const char *suffix)
 {
-    return p->copy ? g_strdup_printf("%s/%scopy%s", p->dir, prefix, suffix)
-                   : g_strdup_printf("%s/%s" QM_CHECKPOINT "%u%s", p->dir,
-                                     prefix, p->number, suffix);
+    if (p->kind == QM_POINT_COPY)
+        return g_strdup_printf("%s/%scopy%s", p->dir, prefix, suffix);
+    return g_strdup_printf("%s/%s%s%u%s", p->dir, prefix,
+                           p->kind == QM_POINT_IMAGE ? QM_IMAGE_POINT
+                                                     : QM_CHECKPOINT,
+                           p->number, suffix);
 }
 
 char *
@@ -58,22 +73,29 @@ qm__point_firmware(const qm_backup_point *p, int item)
 char *
 qm__point_data(const qm_backup_point *p, const qm_disk *disk, unsigned number)
 {
+    if (p->kind == QM_POINT_IMAGE)
+        return g_strdup_printf("%s/%s." QM_IMAGE_POINT "%u.qcow2", p->dir,
+                               disk->target, number);
     if (number > 0)
         return g_strdup_printf("%s/%s.inc." QM_CHECKPOINT "%u.data", p->dir,
                                disk->target, number);
-    return g_strdup_printf(
-        "%s/%s.%s.data", p->dir, disk->target,
-        p->copy || g_strcmp0(disk->format, "raw") == 0 ? "copy" : "full");
+    return g_strdup_printf("%s/%s.%s.data", p->dir, disk->target,
+                           p->kind == QM_POINT_COPY ||
+                                   g_strcmp0(disk->format, "raw") == 0
+                               ? "copy"
+                               : "full");
 }
 
 int64_t
 qm__point_number_of(const char *name)
 {
-    const char *at = g_strrstr(name, QM_CHECKPOINT);
+    const char *stem = strstr(name, QM_CHECKPOINT) != NULL ? QM_CHECKPOINT
+                                                           : "." QM_IMAGE_POINT;
+    const char *at = g_strrstr(name, stem);
 
-    if (at == NULL || !g_ascii_isdigit(at[strlen(QM_CHECKPOINT)]))
+    if (at == NULL || !g_ascii_isdigit(at[strlen(stem)]))
         return -1;
-    return (unsigned) g_ascii_strtoull(at + strlen(QM_CHECKPOINT), NULL, 10);
+    return (unsigned) g_ascii_strtoull(at + strlen(stem), NULL, 10);
 }
 
 /* --- finding them -------------------------------------------------------- */
@@ -146,9 +168,7 @@ read_chain(const char *dir, GStrv names, GPtrArray *points, GError **error)
         return qm__refuse(
             error, "%s has differential backups: use virtnbdrestore", dir);
     for (char **name = names; *name != NULL; name++) {
-        int64_t number = qm__point_number_of(*name);
-        g_autoptr(qm_backup_point) p =
-            qm__point_new(dir, (unsigned) MAX(number, 0), number < 0);
+        g_autoptr(qm_backup_point) p = qm__point_of_file(dir, *name);
         g_autofree char *path = g_build_filename(dir, *name, NULL);
         struct stat st;
 
@@ -184,7 +204,7 @@ read_chains(const char *dir, GStrv names, GPtrArray *points, GError **error)
             continue;
         if (why->code == QM_ERROR_TIMEOUT)
             return qm__propagate(error, &why);
-        p = qm__point_new(chain, 0, false);
+        p = qm__point_new(chain, 0, QM_POINT_STREAM);
         p->damage = g_strdup(why->message);
         g_ptr_array_add(points, p);
     }

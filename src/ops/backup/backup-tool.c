@@ -31,13 +31,6 @@ list_read_only(const char *xml)
     return g_string_free(targets, FALSE);
 }
 
-static void
-append_all(GStrv *argv, const char *const *words)
-{
-    for (; *words != NULL; words++)
-        qm__strv_append(argv, *words);
-}
-
 /* For a stopped VM it forks qemu-nbd, which locks the images.  That ends with
  * the PID namespace.  It leaves the logs of such programs in TMPDIR. */
 static bool
@@ -50,18 +43,21 @@ build_command(qm_session *s, const qm_backup_point *p, const char *scratch,
     g_autofree char *temporary = g_strconcat("TMPDIR=", scratch, NULL);
     g_autofree char *path = qm__path_with_wrappers();
     g_autofree char *nbdinfo = g_find_program_in_path("nbdinfo");
-    const char *level = p->copy ? "copy" : p->number > 0 ? "inc" : "full";
+    const char *level = p->kind == QM_POINT_COPY ? "copy"
+                        : p->number > 0          ? "inc"
+                                                 : "full";
     bool raw = false, sparse = false;
 
     if (p->number > 0 &&
         !qm__program_offers(s, "virtnbdbackup", WITH_ZEROS, &sparse, error))
         return false;
     if (!s->running)
-        append_all(argv, QM_ARGV("unshare", "--pid", "--kill-child"));
-    append_all(argv, QM_ARGV("env", path, temporary, "virtnbdbackup", domain,
-                             "-o", p->dir, "-x", excluded, "-l", level, "-U",
-                             uri != NULL ? uri : "qemu:///system", "-f", socket,
-                             "--scratchdir", scratch));
+        qm__strv_extend(argv, QM_ARGV("unshare", "--pid", "--kill-child"));
+    qm__strv_extend(argv,
+                    QM_ARGV("env", path, temporary, "virtnbdbackup", domain,
+                            "-o", p->dir, "-x", excluded, "-l", level, "-U",
+                            uri != NULL ? uri : "qemu:///system", "-f", socket,
+                            "--scratchdir", scratch));
     QM_EACH_IN (qm_disk, disk, s->disks)
         raw |= strcmp(disk->format, "raw") == 0;
     if (raw || compress)
@@ -80,8 +76,6 @@ qm__backup_tool_run(qm_session *s, const qm_backup_point *p, bool compress,
     g_autofree char *scratch = NULL, *socket = NULL, *output = NULL;
     g_auto(GStrv) argv = NULL;
 
-    qm__op_progress(s->ctx, "%s: %s backup on %s", s->name,
-                    p->number > 0 ? "incremental" : "full", s->local.self.name);
     if (!qm__scratch_files_prepare(s->local.info.uuid,
                                    s->running ? s->name : NULL, &scratch,
                                    &socket, error) ||

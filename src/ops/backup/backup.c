@@ -23,12 +23,12 @@
 #include "engine/data/data-job.h"
 #include "ops/data/tools.h"
 #include "virt/vm-block.h"
+#include "backup-images.h"
+#include "backup-settings.h"
 
 #define INCREMENTS_MAX 30
 #define ERROR_MAX      300 /* characters in the vault */
-#define ALTERNATIVE                                                            \
-    "virtnbdbackup cannot save it; use virsh backup-begin, or the backups of " \
-    "its storage"
+#define ALTERNATIVE    "use the backups of its storage"
 
 typedef struct {
     qm_session session;
@@ -40,10 +40,11 @@ typedef struct {
     char uuid[UUID_STR_LEN];
     int64_t began_us;
     char *lineage, *stamp; /* the VM's, as in a label */
+    bool images;           /* some disk is not a file */
     bool copy;             /* no increment can follow */
     GPtrArray *points;     /* qm_backup_point; the last one is this backup */
     bool writing;          /* to the destination */
-    bool started;          /* virtnbdbackup */
+    bool started;          /* its tool */
 } backup;
 
 /* NULL: there are not so many. */
@@ -112,6 +113,8 @@ inspect_vm(backup *b, GError **error)
 {
     qm_session *s = &b->session;
 
+    if (b->images)
+        return true;
     b->copy = !s->running;
     QM_EACH_IN (qm_disk, disk, s->disks)
         b->copy |= strcmp(disk->format, "qcow2") != 0;
@@ -121,10 +124,14 @@ inspect_vm(backup *b, GError **error)
 
 /* A failed increment may have left one more checkpoint. */
 static bool
-can_extend(const backup *b, const qm_backup_point *last)
+can_extend(backup *b, const qm_backup_point *last)
 {
-    return !b->copy && last->number < INCREMENTS_MAX &&
-           last->label.lineage != NULL &&
+    if (last->number >= INCREMENTS_MAX ||
+        g_strcmp0(last->label.uuid, b->uuid) != 0)
+        return false;
+    if (b->images)
+        return qm__images_can_extend(&b->session, last);
+    return !b->copy && last->label.lineage != NULL &&
            g_str_has_prefix(b->lineage, last->label.lineage) &&
            g_regex_match_simple("^( \\d+)?$",
                                 b->lineage + strlen(last->label.lineage), 0, 0);
@@ -133,7 +140,10 @@ can_extend(const backup *b, const qm_backup_point *last)
 static void
 add_point(backup *b, const char *chain, unsigned number)
 {
-    qm_backup_point *p = qm__point_new(chain, number, b->copy);
+    qm_backup_point *p = qm__point_new(chain, number,
+                                       b->images ? QM_POINT_IMAGE
+                                       : b->copy ? QM_POINT_COPY
+                                                 : QM_POINT_STREAM);
 
     p->label = (qm_backup_label){.time_us = b->began_us,
                                  .uuid = g_strdup(b->uuid),
@@ -210,7 +220,7 @@ list_data(backup *b, qm_backup_point *p, GError **error)
 
         if (!qm__run_tool(s, "completing the backup",
                           QM_ARGV("sync", path, config), NULL, error) ||
-            !qm__stream_check(path, disk, error) ||
+            (!b->images && !qm__stream_check(path, disk, error)) ||
             !qm__list_file(s, path, &p->label.data, error) ||
             !qm__file_stat(path, &st, error))
             return false;
@@ -253,17 +263,22 @@ static bool
 write_point(backup *b, qm_backup_point *p, GError **error)
 {
     g_autofree char *label = qm__point_label(p);
+    bool compress = !b->request->no_compress, *quiesced = &b->result->quiesced;
     g_autofree char *text = NULL;
     qm_session *s = &b->session;
 
     b->started = true;
-    if (!qm__backup_tool_run(s, p, !b->request->no_compress,
-                             &b->result->quiesced, error) ||
+    qm__op_progress(s->ctx, "%s: %s backup on %s", s->name,
+                    p->number > 0 ? "incremental" : "full", s->local.self.name);
+    if (!(b->images ? qm__images_write(s, p, from_end(b, 1), compress, quiesced,
+                                       error)
+                    : qm__backup_tool_run(s, p, compress, quiesced, error)) ||
         !write_firmware(s, p, error) || !list_data(b, p, error) ||
         !qm__session_enter(s, error))
         return false;
     qm__session_leave(s);
-    if (!p->copy && !read_lineage(b, &p->label.lineage, error))
+    if (p->kind == QM_POINT_STREAM &&
+        !read_lineage(b, &p->label.lineage, error))
         return false;
     text = qm__backup_label_format(&p->label);
     return qm__destination_confirm(&b->destination, error) &&
@@ -279,7 +294,8 @@ write_full(backup *b, GError **error)
 
     p->dir = g_strconcat(chain, QM_PARTIAL, NULL);
     ok = qm__dir_make(p->dir, error) &&
-         (b->copy || drop_checkpoints(&b->session, QM_CHECKPOINT, error)) &&
+         (p->kind != QM_POINT_STREAM ||
+          drop_checkpoints(&b->session, QM_CHECKPOINT, error)) &&
          write_point(b, p, error) && qm__file_rename(p->dir, chain, error);
     g_free(p->dir);
     p->dir = chain;
@@ -295,7 +311,7 @@ write_increment(backup *b, GError **error)
 
     if (!qm__increment_begin(p, error))
         return false;
-    if ((strcmp(b->lineage, from_end(b, 1)->label.lineage) == 0 ||
+    if ((b->images || strcmp(b->lineage, from_end(b, 1)->label.lineage) == 0 ||
          drop_checkpoints(&b->session, stale, &why)) &&
         write_point(b, p, &why))
         return true;
@@ -374,6 +390,7 @@ record_success(backup *b, GError **error)
                     NULL);
     qm_data_note *data;
 
+    qm__settings_store(s, b->dir);
     if (!qm__session_enter(s, error))
         return false;
     data = &qm__session_note(s)->data;
@@ -394,9 +411,10 @@ run(backup *b, GError **error)
     if (s->name[0] == '.')
         return qm__refuse(error, "the name of %s is not usable as a directory",
                           s->name);
-    if (!qm__session_need_files(s, ALTERNATIVE, error) ||
+    b->images = !qm__session_need_files(s, "", NULL);
+    if (!qm__session_need_plain_disks(s, ALTERNATIVE, error) ||
         !qm__session_need_sound_disks(s, error) ||
-        !qm__need_tool("virtnbdbackup", "it", error) ||
+        (!b->images && !qm__need_tool("virtnbdbackup", "it", error)) ||
         (!b->request->dry_run && !qm__session_begin(s, error)))
         return false;
     qm__data_note_copy(&qm__session_note(s)->data, &b->note);
@@ -495,6 +513,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     bool ok;
 
     s->yields = true;
+    s->bandwidth = b.request->bandwidth;
     ok = qm__session_open(s, ctx, QM_JOB_BACKUP, b.request->vm, &why);
     b.result->info = s->local.info;
     uuid_unparse_lower(b.result->info.uuid, b.uuid);
@@ -509,6 +528,10 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     qm__session_leave(s);
     if (b.writing)
         clean_up(&b);
+    if (b.started && s->lock != NULL)
+        qm__images_release(s, from_end(&b, b.result->point == NULL));
+    else if (ok && b.request->dir == NULL)
+        qm__images_release(s, NULL);
     qm__session_close(s);
     if (ok && b.points != NULL && !prune(&b, &why))
         qm__op_warn(ctx, "old backups were not deleted: %s", why->message);
@@ -530,6 +553,7 @@ const qm_remote_op qm__remote_backup = {
                          QM_FIELD(PLAIN, qm_backup_request, no_compress),
                          QM_FIELD(PLAIN, qm_backup_request, dry_run),
                          QM_FIELD(PLAIN, qm_backup_request, verify),
+                         QM_FIELD(PLAIN, qm_backup_request, bandwidth),
                          QM_FIELD(PLAIN, qm_backup_request, new_destination),
                          QM_FIELD(PLAIN, qm_backup_request, keep.daily),
                          QM_FIELD(PLAIN, qm_backup_request, keep.weekly),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig backup: virtnbdbackup on the VM's node.
+ * quickmig backup: virtnbdbackup or qemu-img on the VM's node.
  */
 #ifndef QM_BACKUP_H
 #define QM_BACKUP_H
@@ -18,6 +18,7 @@ typedef struct {
     bool
         new_destination; /* accept @dir, whatever earlier backups found there */
     qm_retention keep;
+    uint64_t bandwidth; /* bytes a second; 0: no limit */
 } qm_backup_request;
 
 /* Why a failed backup is worth repeating. */

@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * All images are extracted beside their places while the guest still runs. Only
- * then is it powered off, and one journal swaps them in.
+ * then is it powered off, and one journal swaps them in.  Disks that are not
+ * files are overwritten just before that.
  */
 #include "config.h"
 #include "restore.h"
@@ -14,6 +15,8 @@
 #include "ops/data/tools.h"
 #include "vault/vm-disks.h"
 #include "base/strv.h"
+#include "overwrite.h"
+#include "ops/data/storage-snapshots.h"
 
 #define KEPT_MAX 4096 /* bytes of paths in the vault */
 #define ALTERNATIVE                                                            \
@@ -29,61 +32,18 @@ typedef struct {
     GStrv journal;
     GStrv staged; /* files that are not the journal's yet */
     GStrv kept;
+    qm_overwrite overwrite;
 } restore;
-
-/* @points: all others; @index of them are older. */
-static bool
-refuse_damaged(const restore *r, qm_checker *checker, const GPtrArray *points,
-               guint index, GError **error)
-{
-    while (index-- > 0) {
-        qm_backup_point *p = points->pdata[index];
-
-        if (!qm__point_check(checker, p, error))
-            return false;
-        if (p->damage == NULL)
-            return qm__refuse(error,
-                              "backup %s is damaged: %s; the last sound one "
-                              "before it is --point %s",
-                              r->point->id, r->point->damage, p->id);
-    }
-    return qm__refuse(error,
-                      "backup %s is damaged: %s; no earlier one is sound",
-                      r->point->id, r->point->damage);
-}
 
 static bool
 open_backup(restore *r, const char *vm, GError **error)
 {
-    g_auto(qm_checker) checker = {.session = &r->session, .thorough = true};
-    g_autoptr(GPtrArray) points = NULL;
-    const char *id = r->request->point;
-    guint i;
-
-    if (!qm__points_find(r->request->dir, vm, &points, error))
-        return qm__fail_prefixed(error, "on %s: ", g_get_host_name());
-    for (i = points->len; r->point == NULL && i-- > 0;)
-        if (id == NULL ||
-            strcmp(id, ((qm_backup_point *) points->pdata[i])->id) == 0)
-            r->point = g_ptr_array_steal_index(points, i);
-    if (r->point == NULL)
-        return qm__fail(error, QM_ERROR_NOT_FOUND,
-                        "%s on %s has no %sbackup of %s", r->request->dir,
-                        g_get_host_name(), id != NULL ? "such " : "", vm);
-    qm__points_warn(r->session.ctx, points);
-    if (!qm__point_check(&checker, r->point, error))
+    if (!qm__point_choose(&r->session, r->request->dir, vm, r->request->point,
+                          &r->point, error))
         return false;
-    if (r->point->damage != NULL)
-        return refuse_damaged(r, &checker, points, i, error);
-    if (r->point->label.data == NULL)
-        qm__op_warn(r->session.ctx,
-                    "backup %s has no checksums of quickmig's, so damage may "
-                    "go unnoticed",
-                    r->point->id);
     r->result->point = g_strdup(r->point->id);
     r->result->time_us = r->point->label.time_us;
-    return qm__backup_open(r->point, &r->backup, error) &&
-           qm__need_tool("virtnbdrestore", "virtnbdbackup", error);
+    return qm__backup_open(r->point, &r->backup, error);
 }
 
 /* --- as a new VM --------------------------------------------------------- */
@@ -113,30 +73,21 @@ restore_as_new(restore *r, GError **error)
     qm_session *s = &r->session;
     g_auto(qm_new_vm) vm = {.request = &r->request->as};
     g_autoptr(qm_domxml) original = NULL;
-    const char *definition;
 
     s->entry = qm__op_register("restore", r->request->as.name);
     if (!open_backup(r, r->request->vm, error))
         return false;
-    definition = r->point->label.definition != NULL ? r->point->label.definition
-                                                    : r->backup.xml;
-    if (!qm__domxml_parse(definition, &original, error))
+    if (!qm__domxml_parse(r->backup.definition, &original, error))
         return false;
     vm.keep_identity = strcmp(original->name, r->request->as.name) == 0 &&
                        original_is_gone(s->ctx, original);
-    if (!qm__new_vm_plan(s, &vm, definition, r->backup.disks,
+    if (!qm__new_vm_plan(s, &vm, r->backup.definition, r->backup.disks,
                          qm__backup_bytes(&r->backup), error))
         return false;
     qm__op_begin_changes(s->ctx);
-    for (guint i = 0; i < vm.disks->len; i++) {
-        const qm_disk *d = vm.disks->pdata[i];
-
-        if (!qm__backup_extract(s, r->point, d, vm.partial[i], d->format,
-                                error))
-            return false;
-    }
     r->result->disks = g_strdupv(vm.paths);
-    return qm__new_vm_create(s, &vm, &r->backup.firmware, &r->result->info,
+    return qm__backup_write(s, r->point, &vm, r->request->scratch, error) &&
+           qm__new_vm_create(s, &vm, &r->backup.firmware, &r->result->info,
                              error);
 }
 
@@ -158,6 +109,48 @@ check_disks(restore *r, const GPtrArray *these, const GPtrArray *those,
                     "disk %s is not restored: only the %s has it", d->target,
                     owner);
     }
+    return true;
+}
+
+/* @spoiled: the disks that an interrupted restore has left; may be NULL. */
+static bool
+check_storage(restore *r, GStrv spoiled, GError **error)
+{
+    const qm_session *s = &r->session;
+
+    for (; spoiled != NULL && *spoiled != NULL; spoiled++)
+        if (qm__disks_find(s->disks, *spoiled) != NULL &&
+            qm__disks_find(r->backup.disks, *spoiled) == NULL)
+            return qm__refuse(
+                error,
+                "disk %s is only partly restored, and this backup lacks it",
+                *spoiled);
+    QM_EACH_IN (const qm_disk, l, s->layers)
+        if (!qm__layer_is_file(l) &&
+            qm__layer_at_depth(s->layers, l->target, 1) != NULL)
+            return qm__refuse(
+                error,
+                "disk %s of %s has a backing chain that is not all files: "
+                "merge it with virsh blockcommit, or use --as",
+                l->target, s->name);
+    return !qm__session_need_files(s, "", NULL) ||
+           qm__need_space(((qm_disk *) s->disks->pdata[0])->path,
+                          qm__backup_bytes(&r->backup), error);
+}
+
+static bool
+confirm_overwrite(restore *r, GError **error)
+{
+    QM_EACH_IN (const qm_disk, d, r->session.disks)
+        if (!qm__layer_is_file(d) && qm__images_of(d) == NULL)
+            return qm__op_confirm(r->session.ctx,
+                                  "The current data on its LUNs or devices is "
+                                  "not kept.  Overwrite it?") ==
+                       QM_ANSWER_YES ||
+                   qm__refuse(error,
+                              "%s was not restored: disk %s would be "
+                              "overwritten for good; confirm that with --yes",
+                              r->session.name, d->target);
     return true;
 }
 
@@ -190,6 +183,7 @@ check(restore *r, GError **error)
     g_autofree char *kept = note->data.kept != NULL
                                 ? g_strjoinv(";", note->data.kept)
                                 : g_strdup("");
+    g_auto(GStrv) spoiled = qm__journal_overwrites(note->data.journal);
     g_autoptr(qm_domxml) original = NULL;
 
     if (strlen(kept) > KEPT_MAX)
@@ -200,7 +194,7 @@ check(restore *r, GError **error)
     if (!qm__session_need_defined_disks(s, error))
         return false;
     qm__session_leave(s);
-    if (!qm__session_need_files(s, ALTERNATIVE, error) ||
+    if (!qm__session_need_plain_disks(s, ALTERNATIVE, error) ||
         !open_backup(r, s->name, error) ||
         !qm__domxml_parse(r->backup.xml, &original, error))
         return false;
@@ -212,8 +206,7 @@ check(restore *r, GError **error)
                           r->point->id, original->name);
     return check_disks(r, s->disks, r->backup.disks, "VM", error) &&
            check_disks(r, r->backup.disks, s->disks, "backup", error) &&
-           qm__need_space(((qm_disk *) s->disks->pdata[0])->path,
-                          qm__backup_bytes(&r->backup), error) &&
+           check_storage(r, spoiled, error) && confirm_overwrite(r, error) &&
            confirm(r, error);
 }
 
@@ -259,20 +252,27 @@ stage_disk(restore *r, const qm_disk *disk, const qm_disk *saved,
            qm__image_finish(&r->session, staged, disk->path, error);
 }
 
-/* Beside the disks, because any node may have to complete the journal. */
+/* Beside the disks, because any node may have to complete the journal.  Without
+ * a file among them, the backup's own files have to do. */
 static bool
 stage_firmware(restore *r, GError **error)
 {
+    const char *beside = r->staged != NULL ? r->staged[0] : NULL;
+
     for (int i = 0; i < QM_FW_ITEMS; i++) {
         g_autofree char *path =
-            g_strconcat(r->staged[0], ".", qm__firmware_names[i], NULL);
+            beside != NULL
+                ? g_strconcat(beside, ".", qm__firmware_names[i], NULL)
+                : g_strdup(r->backup.firmware_files[i]);
         GBytes *data = r->backup.firmware.items[i];
 
         if (data == NULL)
             continue;
-        qm__strv_append(&r->staged, path);
         qm__journal_add(&r->journal, QM_STEP_FIRMWARE, qm__firmware_names[i],
-                        path, NULL);
+                        path, beside != NULL ? NULL : "required");
+        if (beside == NULL)
+            continue;
+        qm__strv_append(&r->staged, path);
         qm__journal_add(&r->journal, QM_STEP_REMOVE, path, NULL, NULL);
         if (!qm__file_write(path, g_bytes_get_data(data, NULL),
                             g_bytes_get_size(data), error))
@@ -291,10 +291,15 @@ stage(restore *r, GError **error)
         const qm_disk *d = s->disks->pdata[i],
                       *saved = qm__disks_find(r->backup.disks, d->target);
 
-        if (saved != NULL && !stage_disk(r, d, saved, error))
+        if (saved != NULL &&
+            !(qm__layer_is_file(d) ? stage_disk(r, d, saved, error)
+                                   : qm__overwrite_add(s, &r->overwrite,
+                                                       r->point, saved, error)))
             return false;
     }
-    return r->staged != NULL
+    QM_EACH_IN (const qm_disk, d, r->overwrite.disks)
+        qm__strv_append(&r->result->disks, d->source);
+    return r->result->disks != NULL
                ? stage_firmware(r, error)
                : qm__refuse(error, "the backup has none of the disks of %s",
                             s->name);
@@ -305,7 +310,8 @@ static bool
 has_same_disks(const qm_session *s, const GPtrArray *disks, GError **error)
 {
     QM_EACH_IN (const qm_disk, d, disks)
-        if (qm__layer_with_path(s->disks, d->target, d->path) == NULL)
+        if (d->path != NULL &&
+            qm__layer_with_path(s->disks, d->target, d->path) == NULL)
             return qm__refuse(
                 error, "%s was not restored: disk %s has changed meanwhile",
                 s->name, d->target);
@@ -320,7 +326,10 @@ swap(restore *r, GError **error)
     g_autofree char *genid = g_uuid_string_random();
 
     if (!qm__session_poll(s, error) || !qm__session_enter(s, error) ||
-        !has_same_disks(s, disks, error) || !qm__session_power_off(s, error) ||
+        !has_same_disks(s, disks, error) ||
+        !(r->overwrite.disks != NULL
+              ? qm__overwrite_run(s, &r->overwrite, error)
+              : qm__session_power_off(s, error)) ||
         !has_same_disks(s, disks, error))
         return false;
     if (s->snapshots->len > 0)
@@ -378,23 +387,34 @@ restore_in_place(restore *r, GError **error)
             return false;
         history = g_strconcat("restored from backup ", r->point->id, NULL);
     }
-    if (r->request->delete_old && !delete_old(r, error))
+    if (r->request->delete_old &&
+        (!qm__journal_can_run(qm__session_note(s)->data.journal, error) ||
+         !delete_old(r, error)))
         return false;
     r->result->kept = g_strdupv(qm__session_note(s)->data.kept);
     return qm__session_end(s, history, error) &&
-           (!r->result->started || qm__session_start(s, error));
+           (!r->result->started || qm__session_start(s, error)) &&
+           qm__storage_snapshots_sweep(
+               s, QM_REPLACED_SNAPSHOT, NULL, r->request->delete_old,
+               r->request->delete_old ? &r->result->deleted : &r->result->kept,
+               error);
 }
 
 static bool
 run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
-    restore r = {.session.ctx = ctx, .request = in, .result = out};
+    const qm_restore_request *request = in;
+    restore r = {.session.ctx = ctx,
+                 .request = request,
+                 .result = out,
+                 .overwrite.work.parent = request->scratch};
     bool ok = r.request->as.name != NULL && r.request->dir != NULL
                   ? restore_as_new(&r, error)
                   : restore_in_place(&r, error);
 
     for (char **path = r.staged; path != NULL && *path != NULL; path++)
         (void) qm__file_remove(*path, NULL); /* else the next restore does */
+    qm__overwrite_clear(&r.overwrite);
     qm__session_close(&r.session);
     qm__backup_contents_clear(&r.backup);
     g_clear_pointer(&r.point, qm__point_free);
@@ -410,6 +430,7 @@ const qm_remote_op qm__remote_restore = {
     .request = QM_FIELDS(QM_FIELD(TEXT, qm_restore_request, vm),
                          QM_FIELD(TEXT, qm_restore_request, dir),
                          QM_FIELD(TEXT, qm_restore_request, point),
+                         QM_FIELD(TEXT, qm_restore_request, scratch),
                          QM_FIELDS_NEW_VM(qm_restore_request),
                          QM_FIELD(PLAIN, qm_restore_request, force),
                          QM_FIELD(PLAIN, qm_restore_request, delete_old)),

@@ -16,6 +16,7 @@ typedef struct {
     qm_new_vm_request as; /* without a name: in place */
     bool force;           /* the backup may have other disks, or another UUID */
     bool delete_old;
+    const char *scratch; /* see qm_work_dir */
 } qm_restore_request;
 
 typedef struct {

@@ -1,99 +1,30 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-/*
- * libvirt's backup job exports all disks of a running guest as they were at one
- * instant, and leaves its checkpoints alone.  qemu-img copies them, so the
- * original's QEMU never gets access to the clone's files.
- */
 #include "config.h"
 #include "clone.h"
-#include "engine/data/scratch-files.h"
-#include "tools.h"
-#include "virt/vm-busy.h"
+#include "export.h"
 
-#define CALL_TIME (60 * QM_S)
 #define ALTERNATIVE                                                            \
     "copy it on its storage, then use virt-clone --preserve-data and "         \
     "quickmig protect"
 
-static char *
-describe_job(const qm_new_vm *vm, const char *scratch, const char *socket)
-{
-    GString *xml = g_string_new("<domainbackup mode='pull'>");
-
-    g_string_append_printf(xml, "<server transport='unix' socket='%s'/><disks>",
-                           socket);
-    QM_EACH_IN (const qm_disk, d, vm->disks) {
-        g_autofree char *disk = g_markup_printf_escaped(
-            "<disk name='%s'><scratch file='%s/backup.%s'/></disk>", d->target,
-            scratch, d->target);
-
-        g_string_append(xml, disk);
-    }
-    return g_string_free(g_string_append(xml, "</disks></domainbackup>"),
-                         FALSE);
-}
-
-/* @socket NULL: from the images. */
 static bool
-copy_disks(qm_session *s, const qm_new_vm *vm, const char *socket,
+copy_disks(qm_session *s, const qm_new_vm *vm, bool *ret_quiesced,
            GError **error)
 {
-    for (guint i = 0; i < vm->disks->len; i++) {
-        const qm_disk *d = vm->disks->pdata[i];
-        g_autofree char *uri =
-            g_strconcat("nbd+unix:///", d->target, "?socket=", socket, NULL);
-        char raw[] = "raw";
-        const qm_disk export = {
-            .target = d->target, .format = raw, .path = uri};
+    g_auto(qm_export) export = {0};
 
-        if (!qm__image_copy(s, socket != NULL ? &export : d, vm->partial[i],
-                            d->format, error))
+    if (!qm__export_begin(s, &export, error))
+        return false;
+    QM_EACH_IN (const qm_new_disk, d, vm->disks) {
+        g_auto(qm_tool_image) image = {0};
+
+        if (!qm__export_open(s, &export, d->original, &image, error) ||
+            !qm__storage_write(s, &image, d->staged, error))
             return false;
     }
-    return true;
-}
-
-/* If something else has ended it, the last reads may have had newer data. */
-static bool
-end_job(qm_session *s, GError **error)
-{
-    int64_t deadline = qm__deadline_in(CALL_TIME);
-    g_autofree char *job = NULL;
-
-    if (!qm__vm_busy(s->vm, deadline, &job, error))
-        return false;
-    if (job == NULL)
-        return qm__fail(error, QM_ERROR_IO,
-                        "libvirt's backup job for %s was cancelled", s->name);
-    if (!qm__vm_cancel_jobs(s->vm, deadline, error))
-        return false;
-    while (job != NULL) {
-        g_clear_pointer(&job, g_free);
-        g_usleep(100 * QM_MS);
-        if (!qm__vm_busy(s->vm, deadline, &job, error))
-            return false;
-    }
-    return true;
-}
-
-static bool
-copy_running(qm_session *s, const qm_new_vm *vm, bool *ret_quiesced,
-             GError **error)
-{
-    g_autofree char *scratch = NULL, *socket = NULL, *job = NULL;
-
-    if (!qm__scratch_files_prepare(s->local.info.uuid, s->name, &scratch,
-                                   &socket, error))
-        return false;
-    job = describe_job(vm, scratch, socket);
-    s->scratch_floor = qm__scratch_files_floor();
-    if (!qm__session_poll(s, error))
-        return false;
-    *ret_quiesced = qm__session_freeze(s);
-    return qm__session_change(s, QM_VM_BACKUP, job, error) &&
-           (!*ret_quiesced || qm__session_thaw(s, error)) &&
-           copy_disks(s, vm, socket, error) && end_job(s, error);
+    *ret_quiesced = export.quiesced;
+    return qm__export_end(s, &export, error);
 }
 
 static bool
@@ -107,7 +38,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     uint64_t bytes = 0;
 
     if (!qm__session_open(&s, ctx, "clone", request->vm, error) ||
-        !qm__session_need_files(&s, ALTERNATIVE, error) ||
+        !qm__session_need_plain_disks(&s, ALTERNATIVE, error) ||
         !qm__session_need_sound_disks(&s, error))
         return false;
     qm__session_leave(&s);
@@ -118,9 +49,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         !qm__firmware_state_read(s.xml, &firmware, error) ||
         !qm__session_enter(&s, error) || !qm__session_begin(&s, error))
         return false;
-    qm__session_leave(&s);
-    if (!(s.running ? copy_running(&s, &vm, &ret->quiesced, error)
-                    : copy_disks(&s, &vm, NULL, error)) ||
+    if (!copy_disks(&s, &vm, &ret->quiesced, error) ||
         !qm__session_enter(&s, error) || !qm__session_end(&s, NULL, error))
         return false;
     ret->disks = g_strdupv(vm.paths);

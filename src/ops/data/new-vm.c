@@ -22,7 +22,6 @@
 #include "ops/vm/set-params.h"
 #include "ops/lookup/vm-report.h"
 #include "tools.h"
-#include "virt/disk-host.h"
 #include "virt/vm-define.h"
 
 static void
@@ -34,7 +33,8 @@ replace(char **text, char *next)
 
 /* The running guest's disks may differ from those of its definition. */
 static bool
-drop_other_disks(qm_session *s, qm_new_vm *vm, GError **error)
+drop_other_disks(qm_session *s, qm_new_vm *vm, const GPtrArray *disks,
+                 GError **error)
 {
     g_autoptr(GPtrArray) all = NULL;
     char *next;
@@ -43,7 +43,7 @@ drop_other_disks(qm_session *s, qm_new_vm *vm, GError **error)
         return false;
     QM_EACH_IN (const qm_disk, d, all) {
         if (!d->writable || d->drive ||
-            qm__disks_find(vm->disks, d->target) != NULL)
+            qm__disks_find(disks, d->target) != NULL)
             continue;
         qm__op_warn(s->ctx, "%s lacks disk %s, of which there is no data",
                     vm->request->name, d->target);
@@ -54,33 +54,99 @@ drop_other_disks(qm_session *s, qm_new_vm *vm, GError **error)
     return true;
 }
 
+/* A file keeps the settings of its source, such as labels. */
 static bool
-place_disk(qm_session *s, qm_new_vm *vm, guint index, GError **error)
+define_disk(qm_new_vm *vm, const qm_new_disk *d, GError **error)
 {
-    qm_disk_host host = qm__disk_host(s->ctx->connect, qm__op_deadline(s->ctx));
-    qm_disk *d = vm->disks->pdata[index];
-    g_autoptr(qm_disk) defined = qm__disk_named(vm->xml, d->target);
-    g_autofree char *stem =
-        g_strdup_printf("%s-%s", vm->request->name, d->target);
-    g_autofree char *dir = g_strdup(vm->request->dir);
+    const char *target = d->original->target;
+    g_autoptr(qm_disk) defined = qm__disk_named(vm->xml, target);
     char *next;
 
-    if (dir == NULL &&
-        (!qm__disk_resolve(d, &host, NULL) || d->path == NULL || d->device))
-        return qm__refuse(error, "choose a directory for disk %s with --to",
-                          d->target);
-    if (dir == NULL)
-        dir = g_path_get_dirname(d->path);
     if (defined == NULL) {
-        if (!qm__disk_copy(vm->xml, d->xml, &next, error))
+        if (!qm__disk_copy(vm->xml, d->original->xml, &next, error))
             return false;
         replace(&vm->xml, next);
     }
-    vm->paths[index] = qm__unused_path(
-        dir, stem, g_strcmp0(d->format, "raw") == 0 ? "img" : "qcow2");
-    vm->partial[index] = g_strconcat(vm->paths[index], QM_PARTIAL, NULL);
-    replace(&vm->xml,
-            qm__disk_set_file(vm->xml, d->target, vm->paths[index], d->format));
+    if (!d->final->file || !(defined != NULL ? defined : d->original)->file)
+        replace(&vm->xml, qm__storage_apply(d->final, vm->xml, target));
+    if (d->final->file)
+        replace(&vm->xml, qm__disk_set_file(vm->xml, target, d->final->path,
+                                            d->final->format));
+    qm__strv_append(&vm->paths, d->final->source);
+    return true;
+}
+
+/* The last disk's storage may have another address, too. */
+static bool
+is_distinct(qm_session *s, const qm_new_vm *vm, const qm_new_disk *last,
+            GError **error)
+{
+    qm_disk_host host = qm__session_host(s, QM_STORAGE_CALL);
+    g_auto(GStrv) own = qm__disk_identity(last->final, &host);
+
+    QM_EACH_IN (const qm_new_disk, d, vm->disks) {
+        g_auto(GStrv) ids =
+            d != last ? qm__disk_identity(d->final, &host) : NULL;
+
+        for (char **id = ids; id != NULL && *id != NULL; id++)
+            if (qm__strv_has(own, *id))
+                return qm__refuse(error, "%s is named for two disks",
+                                  last->final->source);
+    }
+    return true;
+}
+
+static bool
+place_disk(qm_session *s, qm_new_vm *vm, qm_disk *original, GError **error)
+{
+    const qm_new_vm_request *request = vm->request;
+    const char *address = qm__strv_value(request->disks, original->target);
+    const char *place = qm__strv_value(vm->places, original->target);
+    g_autofree char *stem =
+        g_strdup_printf("%s-%s", request->name, original->target);
+    qm_new_disk *d = g_new0(qm_new_disk, 1);
+
+    d->original = qm__disk_ref(original);
+    g_ptr_array_add(vm->disks, d);
+    if (place == NULL)
+        place = request->dir;
+    if (address != NULL
+            ? !qm__new_disk_take(s, d, address, request->force, error) ||
+                  !is_distinct(s, vm, d, error)
+            : !qm__new_disk_place(s, d, place, stem, error))
+        return false;
+    vm->other_dir |= place != NULL && d->final->file;
+    return (vm->dry_run || !d->staged->file ||
+            qm__file_remove(d->staged->path, error)) &&
+           define_disk(vm, d, error);
+}
+
+static bool
+check_named_disks(GStrv named, const GPtrArray *disks, GError **error)
+{
+    for (; named != NULL && *named != NULL; named++) {
+        g_auto(GStrv) pair = g_strsplit(*named, "=", 2);
+
+        if (g_strv_length(pair) != 2 || qm__disks_find(disks, pair[0]) == NULL)
+            return qm__fail_usage(
+                error,
+                "--disk %s: expected one of the VM's disks, as in vda=ADDRESS",
+                *named);
+    }
+    return true;
+}
+
+/* @bytes: of all disks, so it counts only if all become files. */
+static bool
+check_space(const qm_new_vm *vm, uint64_t bytes, GError **error)
+{
+    QM_EACH_IN (const qm_new_disk, d, vm->disks)
+        bytes *= d->final->file;
+    QM_EACH_IN (const qm_new_disk, d, vm->disks) {
+        if (d->final->file && !qm__need_space(d->final->path, bytes, error))
+            return false;
+        bytes = 0;
+    }
     return true;
 }
 
@@ -94,15 +160,17 @@ protection(const qm_new_vm *vm)
         .pool = vm->request->pool,
         .vault = vm->request->vault,
         .stopped = true,
-        .force = vm->request->vault == NULL && vm->request->dir == NULL,
-        .ignore_warnings = vm->request->force || vm->request->dir == NULL,
+        .force = vm->request->vault == NULL && !vm->other_dir &&
+                 vm->request->disks == NULL,
+        .ignore_warnings = vm->request->force || !vm->other_dir,
         .migration_uri = qm__config_given(vm->config, "migration_uri"),
         .stop_action = qm__config_given(vm->config, "stop_action"),
     };
 }
 
 static bool
-check_name(const qm_op_context *ctx, const char *name, GError **error)
+check_name(const qm_op_context *ctx, const char *name, bool is_new,
+           GError **error)
 {
     g_autoptr(qm_vm_ref) ref = NULL;
     g_autoptr(qm_vm) host = NULL;
@@ -110,7 +178,8 @@ check_name(const qm_op_context *ctx, const char *name, GError **error)
     unsigned defined;
 
     if (name == NULL ||
-        !g_regex_match_simple("^\\w[\\w.+-]{0,62}\\z", name, G_REGEX_RAW, 0))
+        !g_regex_match_simple(is_new ? "^\\w[\\w.+-]{0,62}\\z" : "^[^/]+\\z",
+                              name, G_REGEX_RAW, 0))
         return qm__fail_usage(
             error, "the new name has up to 63 letters, digits and ._+-");
     if (qm__vm_ref_find(ctx, name, &ref, NULL))
@@ -152,23 +221,23 @@ bool
 qm__new_vm_plan(qm_session *s, qm_new_vm *vm, const char *definition,
                 GPtrArray *disks, uint64_t bytes, GError **error)
 {
-    if (!check_name(s->ctx, vm->request->name, error))
+    if (!check_name(s->ctx, vm->request->name, !vm->keep_identity, error) ||
+        !check_named_disks(vm->request->disks, disks, error))
         return false;
     vm->xml = vm->keep_identity
                   ? qm__marks_strip(definition)
                   : qm__identity_renew(definition, vm->request->name);
-    vm->disks = g_ptr_array_ref(disks);
-    vm->paths = g_new0(char *, disks->len + 1);
-    vm->partial = g_new0(char *, disks->len + 1);
+    vm->disks = g_ptr_array_new_with_free_func(qm__new_disk_free);
     if (vm->xml == NULL)
         return qm__refuse(error, "the original's definition is damaged");
-    for (guint i = 0; i < disks->len; i++)
-        if (!place_disk(s, vm, i, error) ||
-            !qm__file_remove(vm->partial[i], error))
+    QM_EACH_IN (qm_disk, disk, disks)
+        if (!place_disk(s, vm, disk, error))
             return false;
-    return drop_other_disks(s, vm, error) &&
-           qm__need_space(vm->paths[0], bytes, error) &&
-           rehearse(s->ctx, vm, error);
+    if (!drop_other_disks(s, vm, disks, error) ||
+        !check_space(vm, bytes, error) || !rehearse(s->ctx, vm, error))
+        return false;
+    vm->ctx = vm->dry_run ? NULL : s->ctx;
+    return true;
 }
 
 static bool
@@ -194,27 +263,33 @@ inherit_parameters(const qm_op_context *ctx, const qm_new_vm *vm,
                       &unused, error);
 }
 
-/* libvirt chooses MAC addresses and the place of the UEFI variables. */
-static bool
-define(const qm_op_context *ctx, const qm_new_vm *vm,
-       const qm_firmware_state *firmware, qm_vault_info *ret_info,
-       GError **error)
+/* libvirt has chosen MAC addresses and the place of the UEFI variables. */
+bool
+qm__new_vm_protect(const qm_op_context *ctx, const qm_new_vm *vm,
+                   const qm_firmware_state *firmware, GError **error)
 {
-    g_autoptr(qm_domxml) dom = NULL;
-    g_autoptr(qm_vm) domain = NULL;
-    g_autofree char *xml = NULL;
+    const qm_protect_request request = protection(vm);
+    g_auto(qm_protect_result) unused = {0};
+    g_autofree char *xml = NULL, *node = NULL;
+    g_autoptr(GError) why = NULL;
+    g_autoptr(qm_vm) host = NULL;
     unsigned defined;
 
-    if (!qm__domxml_parse(vm->xml, &dom, error))
+    if (!qm__op_open_vm(ctx, NULL, NULL, &host, error) ||
+        !qm__vm_find(host, request.vm, qm__op_deadline(ctx), &xml, &defined,
+                     error) ||
+        !qm__firmware_state_write(xml, firmware, error))
         return false;
-    memcpy(ret_info->uuid, dom->uuid, QM_UUID_LEN);
-    g_strlcpy(ret_info->name, dom->name, sizeof ret_info->name);
-    return qm__firmware_state_write(vm->xml, firmware, error) &&
-           qm__op_open_vm(ctx, NULL, dom->uuid, &domain, error) &&
-           qm__vm_define(domain, vm->xml, qm__op_deadline(ctx), error) &&
-           qm__vm_find(domain, dom->name, qm__op_deadline(ctx), &xml, &defined,
-                       error) &&
-           qm__firmware_state_write(xml, firmware, error);
+    if (!qm__op_protect(ctx, &request, &unused, error))
+        return qm__fail_prefixed(
+            error,
+            "%s is complete, but needs quickmig protect %s --stopped on %s: ",
+            request.vm, request.vm, g_get_host_name());
+    if (!inherit_parameters(ctx, vm, &why))
+        qm__op_warn(ctx, "%s does not have the original's parameters: %s",
+                    request.vm, why->message);
+    (void) qm__op_hold(ctx, request.vm, &node, NULL); /* else quickmigd does */
+    return true;
 }
 
 bool
@@ -222,42 +297,28 @@ qm__new_vm_create(qm_session *s, qm_new_vm *vm,
                   const qm_firmware_state *firmware, qm_vault_info *ret_info,
                   GError **error)
 {
-    const qm_protect_request request = protection(vm);
-    g_auto(qm_protect_result) unused = {0};
-    g_autoptr(GError) why = NULL;
-    g_autofree char *node = NULL;
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autoptr(qm_vm) domain = NULL;
 
-    for (guint i = 0; i < vm->disks->len; i++)
-        if (!qm__image_finish(s, vm->partial[i],
-                              ((qm_disk *) vm->disks->pdata[i])->path, error))
+    QM_EACH_IN (qm_new_disk, d, vm->disks)
+        if (!qm__new_disk_complete(s, d, error))
             return false;
-    for (guint i = 0; i < vm->disks->len; i++)
-        if (!(qm__file_may_exist(vm->paths[i])
-                  ? qm__refuse(error, "%s has appeared meanwhile", vm->paths[i])
-                  : qm__file_rename(vm->partial[i], vm->paths[i], error)))
-            return false;
-    if (!define(s->ctx, vm, firmware, ret_info, error))
+    if (!qm__domxml_parse(vm->xml, &dom, error))
         return false;
-    if (!qm__op_protect(s->ctx, &request, &unused, error))
-        return qm__fail_prefixed(
-            error,
-            "%s is complete, but needs quickmig protect %s --stopped on %s: ",
-            request.vm, request.vm, g_get_host_name());
-    if (!inherit_parameters(s->ctx, vm, &why))
-        qm__op_warn(s->ctx, "%s does not have the original's parameters: %s",
-                    request.vm, why->message);
-    (void) qm__op_hold(s->ctx, request.vm, &node,
-                       NULL); /* else quickmigd does */
-    return true;
+    memcpy(ret_info->uuid, dom->uuid, QM_UUID_LEN);
+    g_strlcpy(ret_info->name, dom->name, sizeof ret_info->name);
+    return qm__firmware_state_write(vm->xml, firmware, error) &&
+           qm__op_open_vm(s->ctx, NULL, dom->uuid, &domain, error) &&
+           qm__vm_define(domain, vm->xml, qm__op_deadline(s->ctx), error) &&
+           qm__new_vm_protect(s->ctx, vm, firmware, error);
 }
 
 void
 qm__new_vm_clear(qm_new_vm *vm)
 {
-    for (char **path = vm->partial; path != NULL && *path != NULL; path++)
-        (void) qm__file_remove(*path, NULL); /* else the next attempt does */
+    QM_EACH_IN (const qm_new_disk, d, vm->ctx != NULL ? vm->disks : NULL)
+        qm__new_disk_discard(&(qm_session){.ctx = vm->ctx}, d);
     qm__secret_free(vm->xml);
     g_clear_pointer(&vm->disks, g_ptr_array_unref);
     g_strfreev(vm->paths);
-    g_strfreev(vm->partial);
 }

@@ -17,14 +17,24 @@
 #include "virt/vm-busy.h"
 #include "engine/data/image-stamps.h"
 
-/* NULL: nothing. */
-static const char *
-find_obstacle(const qm_disk *l)
+bool
+qm__layer_is_file(const qm_disk *l)
 {
     struct stat st;
 
-    if (l->path == NULL || l->device ||
-        (qm__path_stat(l->path, &st) == 0 && !S_ISREG(st.st_mode)))
+    return l->path != NULL && !l->device &&
+           (qm__path_stat(l->path, &st) == 0
+                ? S_ISREG(st.st_mode)
+                : !g_str_has_prefix(l->path, "/dev/"));
+}
+
+/* NULL: nothing. */
+static const char *
+find_obstacle(const qm_disk *l, bool only_files)
+{
+    bool file = qm__layer_is_file(l);
+
+    if (only_files && !file)
         return "is not a file";
     if (l->encrypted)
         return "is encrypted";
@@ -32,16 +42,16 @@ find_obstacle(const qm_disk *l)
         return "is shareable, transient or a slice";
     if (l->depth > 0 && l->use != QM_USE_BACKING)
         return "has an external data file";
-    if (l->depth == 0 && g_strcmp0(l->format, "qcow2") != 0 &&
+    if (l->depth == 0 && file && g_strcmp0(l->format, "qcow2") != 0 &&
         g_strcmp0(l->format, "raw") != 0)
         return "is declared neither as qcow2 nor as raw";
     return NULL;
 }
 
 /* A layer that quickmig cannot open is not among the session's. */
-bool
-qm__session_need_files(const qm_session *s, const char *alternative,
-                       GError **error)
+static bool
+check_disks(const qm_session *s, bool only_files, const char *alternative,
+            GError **error)
 {
     g_autoptr(GPtrArray) all = NULL;
 
@@ -51,10 +61,12 @@ qm__session_need_files(const qm_session *s, const char *alternative,
         for (const qm_disk *l = d; d->writable && !d->drive && l != NULL;
              l = l->backing)
             if (qm__layer_at_depth(s->layers, d->target, l->depth) == NULL)
-                return qm__refuse(error, "disk %s of %s is not a file: %s",
-                                  d->target, s->name, alternative);
+                return qm__refuse(
+                    error, "disk %s of %s is %s: %s", d->target, s->name,
+                    only_files ? "not a file" : "served outside of QEMU",
+                    alternative);
     QM_EACH_IN (const qm_disk, l, s->layers) {
-        const char *obstacle = find_obstacle(l);
+        const char *obstacle = find_obstacle(l, only_files);
 
         if (obstacle != NULL)
             return qm__refuse(error, "disk %s of %s %s: %s", l->target, s->name,
@@ -65,12 +77,27 @@ qm__session_need_files(const qm_session *s, const char *alternative,
 }
 
 bool
+qm__session_need_files(const qm_session *s, const char *alternative,
+                       GError **error)
+{
+    return check_disks(s, true, alternative, error);
+}
+
+bool
+qm__session_need_plain_disks(const qm_session *s, const char *alternative,
+                             GError **error)
+{
+    return check_disks(s, false, alternative, error);
+}
+
+bool
 qm__session_need_sound_disks(qm_session *s, GError **error)
 {
     g_autofree char *job = NULL;
 
     if (!s->running)
-        return qm__sources_are_sound(s->local.engine, error);
+        return qm__journal_can_run(qm__session_note(s)->data.journal, error) &&
+               qm__sources_are_sound(s->local.engine, error);
     return qm__vm_busy(s->vm, qm__op_deadline(s->ctx), &job, error) &&
            (job == NULL ||
             qm__refuse(error, "%s of %s is in progress: try again afterwards",

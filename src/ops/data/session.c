@@ -19,6 +19,8 @@
 #include "virt/vm-busy.h"
 #include "virt/vm-snapshots.h"
 #include "base/share.h"
+#include "virt/disk-host.h"
+#include "base/daemon.h"
 
 #define LOCK_WAIT  (60 * QM_S)
 #define RESERVE    (UINT64_C(1) << 30) /* bytes, or 2 % of a small file system */
@@ -151,6 +153,15 @@ read_record(qm_session *s, qm_record *ret, GError **error)
     return qm_vault_read_record(vault, ret, error);
 }
 
+qm_disk_host
+qm__session_host(const qm_session *s, int64_t time)
+{
+    const qm_vm_ref *vm = s->local.target;
+
+    return qm__disk_host(vm != NULL ? vm->hypervisor : s->ctx->connect,
+                         qm__deadline_in(time));
+}
+
 void
 qm__session_fills(qm_session *s, const char *path)
 {
@@ -184,6 +195,9 @@ qm__session_poll(qm_session *s, GError **error)
 
     if (qm__op_cancelled(s->ctx))
         return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
+    if (s->background && qm__rush_lasts())
+        return qm__fail(error, QM_ERROR_CANCELLED,
+                        "cancelled for a start or a migration");
     if (!may_continue(s, error) ||
         (s->scratch_floor != 0 &&
          !qm__scratch_files_fit(s->scratch_floor, error)) ||
@@ -360,8 +374,14 @@ set_power(qm_session *s, qm_power_action action, GError **error)
 bool
 qm__session_power_off(qm_session *s, GError **error)
 {
-    if (s->local.record.state == QM_STATE_OFF)
-        return qm__session_enter(s, error);
+    return s->local.record.state == QM_STATE_OFF
+               ? qm__session_enter(s, error)
+               : qm__session_keep_off(s, error);
+}
+
+bool
+qm__session_keep_off(qm_session *s, GError **error)
+{
     return set_power(s, QM_POWER_POWEROFF, error) && take_state(s, error) &&
            (s->local.record.state == QM_STATE_OFF ||
             qm__refuse(error, "%s was started again", s->name)) &&

@@ -13,6 +13,7 @@
 #include "ops/registry.h"
 #include "ops/remote/local-vm.h"
 #include "virt/vm-data.h"
+#include "disk/disk.h"
 
 typedef struct {
     qm_local_vm local; /* its engine exists between enter and leave */
@@ -27,6 +28,8 @@ typedef struct {
     char *filling;          /* likewise; a directory, or NULL */
     int64_t reply_due;      /* likewise; of the server of that directory */
     uint64_t scratch_floor; /* likewise; see scratch-files.h; 0: none */
+    uint64_t bandwidth;     /* for its tools, bytes a second; 0: no limit */
+    bool background;        /* any migration or failover cancels it */
     bool yields;            /* a migration cancels it; set it before opening */
     bool displaced;         /* one has, and cleans up after it */
 
@@ -56,6 +59,9 @@ bool qm__session_poll(qm_session *s, GError **error);
  * is full: that would pause every guest on it. */
 void qm__session_fills(qm_session *s, const char *path);
 
+/* For calls to its storage that take up to @time. */
+qm_disk_host qm__session_host(const qm_session *s, int64_t time);
+
 /* --- while it is entered --- */
 
 /* Change it, then store or commit it. */
@@ -71,6 +77,8 @@ bool qm__session_commit(qm_session *s, GStrv journal, GError **error);
 
 /* Powers the guest off or discards its saved memory, and enters again. */
 bool qm__session_power_off(qm_session *s, GError **error);
+/* The same, but Pacemaker also stops trying to start a VM that is off. */
+bool qm__session_keep_off(qm_session *s, GError **error);
 bool qm__session_start(qm_session *s, GError **error);
 
 /* --- session-checks.c --- */
@@ -78,6 +86,11 @@ bool qm__session_start(qm_session *s, GError **error);
 /* REFUSED, with @alternative, unless all disks are plain files. */
 bool qm__session_need_files(const qm_session *s, const char *alternative,
                             GError **error);
+/* The same, but they may be on any storage. */
+bool qm__session_need_plain_disks(const qm_session *s, const char *alternative,
+                                  GError **error);
+/* One that is missing counts. */
+bool qm__layer_is_file(const qm_disk *layer);
 /* REFUSED: libvirt has another job, or a base image has changed. */
 bool qm__session_need_sound_disks(qm_session *s, GError **error);
 /* REFUSED: the running guest has a disk that its definition lacks. */

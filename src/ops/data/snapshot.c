@@ -16,6 +16,7 @@
 #include "virt/vm-snapshots.h"
 #include "engine/action/idle-copy.h"
 #include "virt/vm-checkpoints.h"
+#include "storage-snapshots.h"
 
 #define SNAPSHOTS_MAX 32
 #define ALTERNATIVE                                                            \
@@ -43,8 +44,8 @@ must_be_external(const qm_session *s, bool no_memory)
 }
 
 static bool
-check_new(qm_session *s, const qm_snapshot_request *request, const char *name,
-          GError **error)
+check_texts(const qm_snapshot_request *request, const char *name,
+            GError **error)
 {
     if (!g_regex_match_simple("^[A-Za-z0-9][A-Za-z0-9._+-]{0,63}\\z", name,
                               G_REGEX_RAW, 0) ||
@@ -55,6 +56,12 @@ check_new(qm_session *s, const qm_snapshot_request *request, const char *name,
         return qm__fail_usage(
             error, "a snapshot's name has up to 64 letters, digits and ._+-, "
                    "not only digits; its description has up to 500 bytes");
+    return true;
+}
+
+static bool
+check_new(qm_session *s, const char *name, GError **error)
+{
     if (qm__snapshots_find(s->snapshots, name) != NULL)
         return qm__refuse(error, "%s has a snapshot %s already", s->name, name);
     if (s->snapshots->len >= SNAPSHOTS_MAX)
@@ -160,14 +167,11 @@ static bool
 create(qm_session *s, const qm_snapshot_request *request,
        qm_snapshot_result *ret, GError **error)
 {
-    g_autoptr(GDateTime) now = g_date_time_new_now_local();
     g_autofree char *xml = NULL, *history = NULL;
     g_auto(GStrv) overlays = NULL;
 
-    if (ret->name == NULL)
-        ret->name = g_date_time_format(now, "%Y-%m-%d-%H%M%S");
     /* libvirt 9 takes no offline snapshot of a domain with checkpoints. */
-    if (!check_new(s, request, ret->name, error) ||
+    if (!check_new(s, ret->name, error) ||
         !qm__vm_forget_checkpoint(s->vm, QM_NO_INCREMENTS,
                                   qm__op_deadline(s->ctx), error))
         return false;
@@ -235,6 +239,8 @@ list(const qm_op_context *ctx, const char *vm, qm_snapshot_result *ret,
     g_autoptr(qm_source_note) note = NULL;
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_vm_ref) ref = NULL;
+    g_autoptr(qm_secret_text) xml = NULL;
+    g_autoptr(GPtrArray) layers = NULL;
     qm_record record;
 
     if (!qm__vm_ref_find(ctx, vm, &ref, error) ||
@@ -259,7 +265,12 @@ list(const qm_op_context *ctx, const char *vm, qm_snapshot_result *ret,
         return false;
     ret->snapshots = g_steal_pointer(&note->snapshots);
     ret->deleting = g_steal_pointer(&note->data.deleting);
-    return true;
+    return qm_vault_read_xml(vault, &xml, error) &&
+           qm__vm_disks(xml, note, QM_DISKS_BOOT, &layers, error) &&
+           (!qm__storage_has_snapshots(layers) ||
+            qm__storage_snapshot_list(
+                &(qm_session){.ctx = ctx, .local.target = ref, .disks = layers},
+                ret, error));
 }
 
 static bool
@@ -269,6 +280,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
                                        [QM_SNAPSHOT_REVERT] = "snapshot revert",
                                        [QM_SNAPSHOT_DELETE] =
                                            "snapshot delete"};
+    g_autoptr(GDateTime) now = g_date_time_new_now_local();
     const qm_snapshot_request *request = in;
     qm_snapshot_result *ret = out;
     g_auto(qm_session) s = {0};
@@ -277,11 +289,18 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         return list(ctx, request->vm, ret, error);
     if (request->action >= G_N_ELEMENTS(jobs))
         return qm__refuse(error, "the VM's node has an older quickmig");
-    ret->name = g_strdup(request->name);
-    if (!qm__session_open(&s, ctx, jobs[request->action], request->vm, error) ||
-        !change(&s, request, ret, error))
+    ret->name = request->name != NULL
+                    ? g_strdup(request->name)
+                    : g_date_time_format(now, "%Y-%m-%d-%H%M%S");
+    if ((request->action == QM_SNAPSHOT_CREATE &&
+         !check_texts(request, ret->name, error)) ||
+        !qm__session_open(&s, ctx, jobs[request->action], request->vm, error))
         return false;
     ret->info = s.local.info;
+    if (qm__storage_has_snapshots(s.layers))
+        return qm__storage_snapshot_change(&s, request, ret, error);
+    if (!change(&s, request, ret, error))
+        return false;
     ret->snapshots = qm__snapshots_pack(s.snapshots);
     return true;
 }
@@ -300,6 +319,7 @@ const qm_remote_op qm__remote_snapshot = {
                         QM_FIELD(TEXT, qm_snapshot_result, snapshots),
                         QM_FIELD(TEXT, qm_snapshot_result, deleting),
                         QM_FIELD(PLAIN, qm_snapshot_result, quiesced),
+                        QM_FIELD(PLAIN, qm_snapshot_result, on_storage),
                         QM_FIELD(PLAIN, qm_snapshot_result, resumed),
                         QM_FIELD(PLAIN, qm_snapshot_result, booted)),
     .request_size = sizeof(qm_snapshot_request),

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig snapshot.  They are libvirt's snapshots, whoever has taken them.
+ * quickmig snapshot.  They are libvirt's or the storage's, whoever has taken
+ * them.
  */
 #ifndef QM_SNAPSHOT_H
 #define QM_SNAPSHOT_H
@@ -30,6 +31,7 @@ typedef struct {
     char *name;
     char *snapshots; /* afterwards; see qm__snapshots_unpack() */
     char *deleting;  /* the one that is partly deleted; NULL: none */
+    bool on_storage; /* they are not libvirt's */
     bool quiesced;
     bool resumed, booted; /* the guest, after a revert */
 } qm_snapshot_result;
@@ -42,6 +44,13 @@ QM_DEFINE_RESULT_CLEANUP(qm_snapshot_result, qm__remote_snapshot)
 bool qm__snapshot_revert(qm_session *s, const qm_snapshot_request *request,
                          qm_snapshot_result *ret, GError **error);
 bool qm__snapshot_delete(qm_session *s, const char *name, GError **error);
+
+/* snapshot-storage.c.  For a list, the session needs only its disks. */
+bool qm__storage_snapshot_list(qm_session *s, qm_snapshot_result *ret,
+                               GError **error);
+bool
+qm__storage_snapshot_change(qm_session *s, const qm_snapshot_request *request,
+                            qm_snapshot_result *ret, GError **error);
 
 /* snapshot-layers.c */
 

@@ -47,9 +47,10 @@ on_poll(void *opaque, const char *output, GError **error)
 static char *
 find_reason(const char *output)
 {
-    g_autoptr(GRegex) colors = g_regex_new("\\e\\[[0-9;]*m", 0, 0, NULL);
+    g_autoptr(GRegex) noise =
+        g_regex_new("\\e\\[[0-9;]*m| '?json:\\{.*\\}'?", 0, 0, NULL);
     g_autofree char *plain =
-        g_regex_replace_literal(colors, output, -1, 0, "", 0, NULL);
+        g_regex_replace_literal(noise, output, -1, 0, "", 0, NULL);
     g_auto(GStrv) lines =
         g_strsplit_set(plain != NULL ? plain : output, "\r\n", 0);
     GString *errors = g_string_new(NULL);
@@ -87,8 +88,8 @@ qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
     do
         g_ptr_array_add(command, (char *) *argv);
     while (*argv++ != NULL);
-    if (!qm__spawn_polled((const char *const *) command->pdata, on_poll, &p,
-                          &code, &output, error))
+    if (!qm__spawn_polled((const char *const *) command->pdata, s->bandwidth,
+                          on_poll, &p, &code, &output, error))
         return false;
     if (code != 0) {
         reason = find_reason(output);
@@ -132,18 +133,31 @@ qm__need_tool(const char *program, const char *package, GError **error)
     return path != NULL;
 }
 
-/* Without a lock on @from: it must not keep the VM from starting. */
+bool
+qm__image_convert(qm_session *s, const char *target, const qm_tool_image *from,
+                  const char *const *options, const char *to, GError **error)
+{
+    g_autofree char *doing = g_strconcat("copying disk ", target, NULL);
+    g_auto(GStrv) argv = NULL;
+
+    /* Without a lock on @from: it must not keep the VM from starting. */
+    qm__strv_extend(&argv, QM_ARGV("qemu-img", "convert", "-p", "-U"));
+    qm__strv_extend(&argv, (const char *const *) from->options);
+    qm__strv_extend(&argv, options);
+    qm__strv_extend(&argv, QM_ARGV(from->name, to));
+    return qm__run_tool(s, doing, (const char *const *) argv, NULL, error);
+}
+
 bool
 qm__image_copy(qm_session *s, const qm_disk *from, const char *to,
                const char *format, GError **error)
 {
-    g_autofree char *doing = g_strconcat("copying disk ", from->target, NULL);
+    g_auto(qm_tool_image) image = {0};
 
+    qm__tool_image_add_file(&image, from->path, from->format);
     qm__session_fills(s, to);
-    return qm__run_tool(s, doing,
-                        QM_ARGV("qemu-img", "convert", "-p", "-U", "-f",
-                                from->format, "-O", format, from->path, to),
-                        NULL, error);
+    return qm__image_convert(s, from->target, &image, QM_ARGV("-O", format), to,
+                             error);
 }
 
 bool

@@ -8,9 +8,10 @@
 #define QM_TOOLS_H
 
 #include "session.h"
+#include "base/strv.h"
+#include "disk/tool-image.h"
 
-#define QM_PARTIAL   ".partial" /* ends the name of what is being written */
-#define QM_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define QM_PARTIAL ".partial" /* ends the name of what is being written */
 
 /* @doing: "copying disk vda", for progress and errors.  @ret_output may be
  * NULL. */
@@ -28,6 +29,10 @@ bool qm__need_tool(const char *program, const char *package, GError **error);
 void qm__report_percent(const qm_session *s, const char *doing,
                         uint64_t percent, int64_t *due);
 
+/* qemu-img convert, for disk @target. */
+bool
+qm__image_convert(qm_session *s, const char *target, const qm_tool_image *from,
+                  const char *const *options, const char *to, GError **error);
 /* Copies what a guest sees of @from into a new file without a base. */
 bool qm__image_copy(qm_session *s, const qm_disk *from, const char *to,
                     const char *format, GError **error);

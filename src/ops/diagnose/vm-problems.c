@@ -6,12 +6,14 @@
 #include "config/param-table.h"
 #include "image/room.h"
 #include "vm-problems.h"
+#include "pacemaker/backup-schedule.h"
+#include "pacemaker/backup-failure.h"
+#include "engine/data/journal.h"
 
 /* Rehearsals are repeated daily, and within minutes of a change. */
 #define OVERDUE (25 * 3600 * QM_S)
 
-#define DAY         (24 * 3600 * QM_S)
-#define BACKUP_DAYS 8 /* a weekly one is never late */
+#define DAY (24 * 3600 * QM_S)
 
 const char *
 qm__problem_topic_name(qm_problem_topic topic)
@@ -153,16 +155,21 @@ add_definition(GArray *problems, const qm_vm_report *vm)
             g_strdup_printf("delete old %s", note->unstored));
 }
 
-/* A VM that quickmig has never backed up may have other backups. */
 char *
 qm__backup_overdue(const qm_vm_report *vm, int64_t now)
 {
-    int64_t last = vm->sources->data.backup_us;
+    int64_t last = vm->sources->data.backup_us,
+            owed = vm->target->backup_owed_us;
+    g_autofree char *time = NULL;
 
-    return last != 0 && now - last > BACKUP_DAYS * DAY
-               ? g_strdup_printf("its last backup is %d days old",
-                                 (int) ((now - last) / DAY))
-               : NULL;
+    if (!qm__backup_is_overdue(owed, qm__created_us(&vm->record), last, now))
+        return NULL;
+    if (owed == 0)
+        return g_strdup_printf("its last backup is %d days old",
+                               (int) ((now - last) / DAY));
+    time = qm__local_time(owed);
+    return g_strdup_printf("its backup that was scheduled for %s is missing",
+                           time);
 }
 
 static void
@@ -172,6 +179,9 @@ add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
         vm->error == NULL && vm->sources != NULL ? &vm->sources->data : NULL;
     const char *name = vm->info.name;
     const char *failure = d != NULL ? qm__vm_backup_error(vm) : NULL;
+    const char *dir =
+        d != NULL && d->backup_dir != NULL ? d->backup_dir : "DIR";
+    qm_restore_test test = qm__restore_test(vm->target->restore_test);
     char *text;
 
     if (d == NULL || d->job != NULL)
@@ -183,13 +193,22 @@ add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
         add(problems, QM_PROBLEM_BACKUP, false, text,
             g_strdup_printf(
                 "quickmig backup %s %s   # or: quickmig backup --forget %s",
-                name, d->backup_dir != NULL ? d->backup_dir : "DIR", name));
+                name, dir, name));
+    if (test.verdict == QM_RESTORE_FAILED)
+        add(problems, QM_PROBLEM_BACKUP, false,
+            g_strconcat("its rehearsed restore has failed: ", test.detail,
+                        NULL),
+            g_strdup_printf("quickmig restore %s %s --rehearse", name, dir));
     if (d->deleting != NULL)
         add(problems, QM_PROBLEM_BACKUP, false,
             g_strdup_printf("snapshot %s is partly deleted", d->deleting),
             g_strdup_printf("quickmig snapshot delete %s %s", name,
                             d->deleting));
-    if (d->journal != NULL)
+    if (!qm__journal_can_run(d->journal, NULL))
+        add(problems, QM_PROBLEM_BACKUP, true,
+            g_strdup("its disks are only partly restored, so it cannot start"),
+            g_strdup_printf("quickmig restore %s %s", name, dir));
+    else if (d->journal != NULL)
         add(problems, QM_PROBLEM_BACKUP, true,
             g_strdup("a restore or revert of its disks is incomplete"),
             g_strdup_printf("quickmig start %s   # completes it first", name));

@@ -42,6 +42,8 @@ qm__vm_ref_copy(const qm_vm_ref *t)
     qm_vm_ref *copy = qm__vm_ref_new(t->resource, t->vault, t->hypervisor);
 
     copy->backup_failure = g_strdup(t->backup_failure);
+    copy->restore_test = g_strdup(t->restore_test);
+    copy->backup_owed_us = t->backup_owed_us;
     copy->unfenced = t->unfenced;
     copy->config = qm__config_ref(t->config);
     return copy;
@@ -56,6 +58,7 @@ qm__vm_ref_free(qm_vm_ref *t)
     g_free(t->vault);
     g_free(t->hypervisor);
     g_free(t->backup_failure);
+    g_free(t->restore_test);
     qm__config_unref(t->config);
     g_free(t);
 }
@@ -110,6 +113,8 @@ qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 
         t->config = qm__config_ref(r->config);
         t->backup_failure = g_strdup(r->backup_failure);
+        t->restore_test = g_strdup(r->restore_test);
+        t->backup_owed_us = r->backup_owed_us;
         t->unfenced = r->params->allow_unfenced;
         g_ptr_array_add(targets, t);
     }

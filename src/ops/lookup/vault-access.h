@@ -21,12 +21,14 @@
 
 /* A vault, and the resource it belongs to. */
 typedef struct {
-    char *resource;       /* NULL: named by its address */
-    char *vault;          /* address; NULL: the resource names none */
-    char *hypervisor;     /* libvirt URI; NULL: default */
-    bool unfenced;        /* its allow_unfenced is true */
-    qm_config *config;    /* of its resource; NULL: not known */
-    char *backup_failure; /* as in qm_resource */
+    char *resource;         /* NULL: named by its address */
+    char *vault;            /* address; NULL: the resource names none */
+    char *hypervisor;       /* libvirt URI; NULL: default */
+    bool unfenced;          /* its allow_unfenced is true */
+    qm_config *config;      /* of its resource; NULL: not known */
+    char *backup_failure;   /* as in qm_resource */
+    char *restore_test;     /* likewise */
+    int64_t backup_owed_us; /* likewise */
 } qm_vm_ref;
 
 qm_vm_ref *

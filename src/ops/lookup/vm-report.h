@@ -72,4 +72,11 @@ bool qm__vm_ref_find_resource(const qm_op_context *ctx, const char *what,
 void qm__warn_cold_boot(const qm_op_context *ctx, const qm_vm_ref *target,
                         uint64_t sequence);
 
+/* About when its vault was made, in µs since 1970: image IDs start there. */
+static inline int64_t
+qm__created_us(const qm_record *record)
+{
+    return (int64_t) record->image_id;
+}
+
 #endif

@@ -33,8 +33,8 @@ is_half(const char *constraint, const char *location)
            constraint[strlen(UPGRADED) + strlen(location)] == '-';
 }
 
-static bool
-is_own(const char *constraint, const char *id)
+bool
+qm__constraint_is_generated(const char *constraint, const char *id)
 {
     g_autofree char *location = g_strconcat("quickmig-", id, NULL);
     g_autofree char *never = g_strconcat(location, "-never", NULL);
@@ -42,18 +42,25 @@ is_own(const char *constraint, const char *id)
     g_autofree char *before = g_strconcat("quickmigd-before-", id, NULL);
     g_autofree char *after = g_strconcat("quickmigd-after-", id, NULL);
     g_autofree char *prefer = g_strconcat("cli-prefer-", id, NULL);
-    g_autofree char *ban = g_strconcat("cli-ban-", id, "-on-", NULL);
 
     return strcmp(constraint, location) == 0 ||
            strcmp(constraint, never) == 0 || is_half(constraint, location) ||
            strcmp(constraint, before) == 0 || strcmp(constraint, after) == 0 ||
            strcmp(constraint, prefer) == 0 ||
            g_str_has_prefix(constraint, allowed) ||
-           g_str_has_prefix(constraint, ban) ||
+           qm__is_storage_dep(constraint, id);
+}
+
+static bool
+is_own(const char *constraint, const char *id)
+{
+    g_autofree char *ban = g_strconcat("cli-ban-", id, "-on-", NULL);
+
+    return g_str_has_prefix(constraint, ban) ||
            g_str_has_prefix(constraint, QM_HOME_PREFIX) ||
            g_str_has_prefix(constraint, QM_APART_PREFIX) ||
            g_str_has_prefix(constraint, QM_ORDER_PREFIX) ||
-           qm__is_storage_dep(constraint, id);
+           qm__constraint_is_generated(constraint, id);
 }
 
 void

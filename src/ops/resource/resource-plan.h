@@ -70,4 +70,8 @@ char *qm__strict_node(const qm_cib *cib);
 bool
 qm__need_daemons(const qm_op_context *ctx, const qm_cib *cib, GError **error);
 
+/* Has protect or a move made it for resource @id, rather than a choice of the
+ * administrator? */
+bool qm__constraint_is_generated(const char *constraint, const char *id);
+
 #endif

@@ -273,3 +273,26 @@ qm__draft_standby(qm_draft *d, const char *node, bool on)
     (void) qm__edit_add(set, "nvpair", "id", pair_id, "name", "standby",
                         "value", on ? "on" : "off", NULL);
 }
+
+/* crm_attribute may have put it into another set. */
+void
+qm__draft_set_property(qm_draft *d, const char *set, const char *name,
+                       const char *value)
+{
+    xmlNode *config = qm__edit_section(qm__draft_root(d), "crm_config");
+    xmlNode *pair = NULL, *own;
+
+    QM_EACH_CHILD (any, config, "cluster_property_set")
+        if (pair == NULL)
+            pair = qm__edit_child(any, "nvpair", "name", name);
+    own = qm__edit_ensure(config, "cluster_property_set", set);
+    if (value == NULL)
+        qm__walk_drop(pair);
+    else if (pair != NULL)
+        qm__edit_set(pair, "value", value, NULL);
+    else
+        (void) qm__edit_add(own, "nvpair", "id", name, "name", name, "value",
+                            value, NULL);
+    if (qm__walk_child(own, "nvpair") == NULL)
+        qm__walk_drop(own);
+}

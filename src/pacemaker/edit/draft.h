@@ -36,6 +36,10 @@ void qm__draft_set_param(qm_draft *d, const char *resource, const char *name,
 void qm__draft_set_meta(qm_draft *d, const char *resource, const char *name,
                         const char *value);
 
+/* A cluster property in the set with this ID; @value NULL removes it. */
+void qm__draft_set_property(qm_draft *d, const char *set, const char *name,
+                            const char *value);
+
 /* These three replace a constraint with the same @id. */
 void qm__draft_locate(qm_draft *d, const char *id, const char *resource,
                       const char *node, const char *score);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include "json-walk.h"
+#include "base/json-walk.h"
 
 JsonNode *
 qm__json_member(JsonNode *object, const char *name)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_VIRT_JSON_WALK_H
-#define QM_VIRT_JSON_WALK_H
+#ifndef QM_BASE_JSON_WALK_H
+#define QM_BASE_JSON_WALK_H
 
 /*
  * Reading the JSON of QEMU and qemu-img.  A node may be NULL, and one of the
