@@ -18,6 +18,7 @@ quickmig_nodes:
     quickmig_nfs: 192.0.2.10:/export/vms
 
     # quickmig_notify: mailto:admin@example.com  # or a webhook, or a list
+    # quickmig_backup: /srv/backup --keep-daily 7 --rehearse
 
     quickmig_bridge: br0
     # quickmig_bridge_port: eno2  # creates the bridge on this unused interface

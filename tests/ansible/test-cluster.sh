@@ -189,7 +189,9 @@ step_power_loss() {
     "$QM_SRC/tests/lab/webhook" 192.0.2.254 8099 hook.log &
     cleanup_fn kill $!
     echo '    quickmig_notify: ["mailto:root", "http://192.0.2.254:8099/t0ken"]' >>inventory.yml
+    echo '    quickmig_backup: /srv/quickmig --keep-daily 7' >>inventory.yml
     plays setup
+    on n3 quickmig schedule show | grep keep-daily=7 || fail "there is no backup schedule"
     "$POWER" "$TMPDIR/n2" set power 0
     began=$SECONDS
     wait_until 60 grep -s 'n2 failed at .* was fenced' hook.log || fail "the webhook is not called"

@@ -171,6 +171,15 @@ const steps = {
         await (await act(page, vm, "Restore")).getByLabel("Backup directory").fill(directory);
         await submit(dialog, "Restore", "is restored");
         await submit(await act(page, vm, "Clone"), "Clone", "is protected, and off");
+        await page.getByText("Backups", { exact: true }).click();
+        await button(page, "Set the schedule").click();
+        await dialog.getByLabel("Backup directory").fill(directory);
+        await dialog.getByLabel("Bandwidth").fill("50M");
+        await submit(dialog, "Set the schedule", "The schedule is set");
+        await page.getByText(`Backups go to ${directory}`).waitFor({ timeout: LONG });
+        await button(page, "Rehearse a restore").first().click();
+        await page.locator("table").getByText("no agent to ask").waitFor({ timeout: LONG });
+        await picture(page, "backups", 420);
     },
 
     /** Sorts by name, descending, and acts on all VMs. */

@@ -23,4 +23,5 @@ for event in 'first created' 'reverted to snapshot' 'first deleted' 'backed up' 
     prints "$event" on n1 quickmig history web || die "the history lacks: $event"
 done
 [[ $(vm_record web-clone state) == OFF ]] || die "there is no clone"
+prints bandwidth=50M on n2 quickmig schedule show || die "there is no schedule"
 say "ok"

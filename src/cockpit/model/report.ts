@@ -113,6 +113,7 @@ export interface Vm {
     /** edits that wait for a reboot */
     pending?: string[];
     backup?: { time_us: number; directory: string | null; error: string | null } | null;
+    restore_test?: { time_us: number; result: "passed" | "unconfirmed" | "failed"; detail: string } | null;
     /** false: somebody has stopped it */
     wanted?: boolean | null;
     /** what Pacemaker does with it now */

@@ -15,6 +15,7 @@ import type { Job } from "../model/report.ts";
 import { _ } from "../model/text.ts";
 import { usePlace } from "../place.ts";
 import { dismiss, useTasks } from "../tasks.ts";
+import { BackupsPage } from "./backups.tsx";
 import { DoctorPage } from "./doctor.tsx";
 import { EventsPage, IncidentBanners } from "./events.tsx";
 import { JobsPage } from "./jobs.tsx";
@@ -39,6 +40,7 @@ const PARTS: Part[] = [
         show: (cluster, jobs) => <JobsPage cluster={cluster} jobs={jobs} /> },
     { name: "nodes", title: () => _("Nodes"),
         show: (cluster, jobs) => <NodesPage cluster={cluster} jobs={jobs} /> },
+    { name: "backups", title: () => _("Backups"), show: cluster => <BackupsPage vms={cluster.vms} /> },
     { name: "events", title: () => _("Events"), show: () => <EventsPage /> },
     { name: "doctor", title: () => _("Doctor"), show: () => <DoctorPage /> },
 ];

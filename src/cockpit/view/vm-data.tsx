@@ -29,7 +29,9 @@ interface Choice {
     name: string;
 }
 
-function TextField({ id, label, value, set }: { id: string; label: string; value: string; set: (v: string) => void }) {
+export function TextField({ id, label, value, set }: {
+    id: string; label: string; value: string; set: (v: string) => void;
+}) {
     return (
         <FormGroup label={label} fieldId={id}>
             <TextInput id={id} value={value} onChange={(_event, text) => { set(text); }} />
@@ -134,7 +136,7 @@ function Restore({ vm, close }: Props) {
                 </FormSelect>
             </FormGroup>
             <TextField id="restore-as" label={_("As a new VM with this name (optional)")} value={name} set={setName} />
-            {as === "" && <p>{_("All disks are replaced, and the old files are kept. A running guest is powered off and booted.")}</p>}
+            {as === "" && <p>{_("All disks are replaced. The old data is kept, except on LUNs and devices. A running guest is powered off and booted.")}</p>}
         </Fields>
     );
 }

@@ -27,6 +27,7 @@ quickmig_bridge_port: ""
 
 quickmig_notify: []
 quickmig_heartbeat: []
+quickmig_backup: ""
 
 quickmig_ignored_warnings: []
 quickmig_reboot_timeout: 900

@@ -105,6 +105,13 @@
         msg: "{{ item }}"
       loop: "{{ quickmig_notified.results | default([]) | rejectattr('rc', 'eq', 0) | map(attribute='stderr') | list }}"
 
+    - name: Set the backup schedule
+      ansible.builtin.command:
+        cmd: quickmig schedule set --json {{ quickmig_backup }}
+      register: quickmig_scheduled
+      changed_when: quickmig_scheduled.rc == 0 and (quickmig_scheduled.stdout | from_json).changed
+      when: quickmig_backup != ''
+
     - name: Check the cluster
       ansible.builtin.import_tasks: doctor.yml
 

@@ -39,6 +39,7 @@
              + (['corosync-qdevice'] if quickmig_arbiters else [])
              + (['sbd'] if quickmig_sbd_device else [])
              + (['nfs-common'] if quickmig_nfs else [])
+             + (['ceph-common'] if quickmig_ceph else [])
              + (['bridge-utils'] if quickmig_bridge_port else []) }}
         install_recommends: false
         update_cache: true
