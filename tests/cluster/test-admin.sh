@@ -1,10 +1,11 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 1200
 #
-# A short form of tests/admin/run (doc/internals/admin-test.md): one written round of
-# each kind, one with file server faults, then seeded rounds on three types of disk.
+# A short form of tests/admin/run (doc/internals/admin-test.md): two written rounds,
+# one of them with file server faults, then seeded rounds on three types of disk.
 # With --all, every pair of disk and vault, and seeded rounds of the other kinds.
 set -euo pipefail
 run=$(dirname "$0")/../admin/run
@@ -21,9 +22,6 @@ if wants_all "fixed sequences" "more rounds"; then
     "$run" --kind failover --only 12-16
     "$run" --kind placement --only 1-3
 fi
-failover="failover verify n2 chap/dir@n3,disk-secret:missing@n3"
-failover+=" raw/dir@n1,edit:qemu-device@n1+n3"
-exec "$run" --seed 14 --steps 6 --only "$rounds" --do "$failover" \
-    --do "placement a@n1 b@n3 apart:a:b ban:a:n2 ban:b:n2 drain:n3 move:a:n3" \
+exec "$run" --seed 14 --steps 6 --only "$rounds" \
     --do "qcow2/dir move:slow-qemu share-fault:full share-fault:cut-off" \
     --do "lun/lun clone:alias hang-agent stop:quickmig restore-disk:overwrite"

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 900
 #
 # Processes and nodes that die at a few of the lines of the protocol where

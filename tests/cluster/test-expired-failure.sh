@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 400
 #
 # A VM fails while Pacemaker is busy for longer than the VM's failure-timeout, as

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 540
 #
 # A VM whose LUNs want CHAP and whose saved state is encrypted: moved quick and

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 1500
 #
 # Rolling upgrades from each earlier release.  VMs migrate both ways between old and

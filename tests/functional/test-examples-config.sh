@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 #
 # The example configurations, and the commands that vault create prints, are
 # taken by crmsh, pcs and Pacemaker itself.

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 120
 #
 # A guest deletes a file and trims its file system: the storage has the blocks

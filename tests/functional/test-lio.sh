@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 # timeout: 90
 #
 # The kernel's own target, LIO, in a machine of its own: who may write, and what

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 #
 # Where Pacemaker puts 30 VMs, on paper: with the constraints that "quickmig
 # protect" makes, and what quickmigd tells.  So that the checks can fail, the

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 #
 # quickmig status names what keeps a VM down, and capacity only if that is the
 # cause.  Each cluster is a CIB file; Pacemaker's scheduler confirms that it

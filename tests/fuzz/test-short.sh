@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 #
 # Every known input, and new ones from a fixed seed (with --all: a minute of
 # random ones).  No reader of outside data crashes, hangs, leaks or breaks its

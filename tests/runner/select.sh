@@ -43,6 +43,11 @@ takes_long() { # NAME
     esac
 }
 
+# Prints yes or no.
+in_extended() { # NAME
+    if [[ $1 == asan/* ]] || grep -qsx '# extended' "$(script_of "$1")"; then echo yes; else echo no; fi
+}
+
 is_quick() { # NAME
     [[ $1 == unit/* || $1 == sim/* ]] || grep -qsx '# quick' "$(script_of "$1")"
 }
@@ -51,7 +56,7 @@ wanted() {
     local p
     [[ $quick == no ]] || is_quick "$1" || return 1
     if [[ ${#patterns[@]} -eq 0 ]]; then
-        [[ $all == yes ]] || ! takes_long "$1"
+        [[ $all == yes ]] || { ! takes_long "$1" && [[ $(in_extended "$1") == "$extended" ]]; }
         return
     fi
     for p in "${patterns[@]}"; do

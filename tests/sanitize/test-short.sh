@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# extended
 #
 # The programs themselves with AddressSanitizer and UBSan, against a real
 # target: the gate serving and fencing; with --all also its process handling,
