@@ -213,10 +213,12 @@ bool
 qm__facts_can_wait(const qm_node_facts *told, const qm_node_facts *now,
                    int64_t age)
 {
-    return !is_other_host(told, now) && !is_first_rate(told, now) &&
+    return !is_other_host(told, now) &&
+           (told->storage_mbs != 0 || now->storage_mbs == 0) &&
            !is_memory_step(told, now) &&
            (age < SELDOM ||
-            abs((int) told->load - (int) now->load) < LOAD_STEP);
+            (!is_first_rate(told, now) &&
+             abs((int) told->load - (int) now->load) < LOAD_STEP));
 }
 
 qm_node_facts *
