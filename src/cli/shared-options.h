@@ -43,8 +43,8 @@
 #define NEW_VM                                                                 \
     CLI_OPTION("to", 0, FILENAME, to, "PLACE",                                 \
                "directory or Ceph pool for the new disks"),                    \
-        CLI_LIST("disk", disks, "DISK=ADDRESS",                                \
-                 "put DISK on this LUN or device"),                            \
+        CLI_LIST("disk", disks, "MAP",                                         \
+                 "vda=ADDRESS of a LUN or device for a new disk"),             \
         CLI_TEXT("pool", pool, "POOL",                                         \
                  "its vault pool, if there are several"),                      \
         CLI_TEXT("vault", vault, "VAULT", "its vault, without a pool")

@@ -96,7 +96,8 @@ void qm__xml_drop_all(xmlNode *from, const char *path);
 /* edit/disk-edit.c: qm__disk_set_file() for the element @disk. */
 void qm__xml_set_file(xmlNode *disk, const char *path, const char *format);
 
-/* Its <auth>, unless @user is NULL, and a <source> with the portals of @url. */
+/* server-source.c: a disk's <auth>, unless @user is NULL, and a <source> with
+ * the portals of @url. */
 void qm__xml_add_login(xmlNode *disk, const char *user, const char *type,
                        const char *secret);
 void qm__xml_add_server(xmlNode *disk, const char *protocol, const char *name,

@@ -81,6 +81,7 @@ src_libqmvault_la_SOURCES += \
 	src/domain/scratch/scratch-probe.c \
 	src/domain/scratch/scratch.c \
 	src/domain/scratch/scratch.h \
+	src/domain/server-source.c \
 	src/domain/snapshots.c \
 	src/domain/snapshots.h \
 	src/domain/sources.c \

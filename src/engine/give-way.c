@@ -11,7 +11,6 @@
 #include "engine-private.h"
 #include "give-way.h"
 #include "pacemaker/failover.h"
-#include "engine/state/worker.h"
 
 #define INTERVAL     (3 * QM_S)
 #define INTERVAL_MAX (8 * QM_S)
@@ -91,15 +90,17 @@ end_precopy(qm_engine *e, GError **why)
     return true;
 }
 
+void
+qm__precopy_is_awaited(qm_engine *e)
+{
+    e->give_way = end_precopy;
+    e->next_query = qm__deadline_in(INTERVAL);
+}
+
 /* A query must not lengthen a short downtime. */
 bool
 qm__migration_may_continue(qm_engine *e, GError **error)
 {
-    if (e->precopy && e->give_way == NULL &&
-        qm__worker_asked(qm__engine_uuid(e))) {
-        e->give_way = end_precopy; /* Pacemaker waits for it from now on */
-        e->next_query = qm__deadline_in(INTERVAL);
-    }
     return qm__cluster_still_whole(e->cluster, error) &&
            ((e->paused_at != 0 && !qm__passed(e->paused_at + INTERVAL)) ||
             qm__engine_may_continue(e, error));

@@ -24,4 +24,7 @@ bool qm__may_give_way_again(const uint8_t *uuid, uint64_t generation);
 /* The give_way of migrate_to: Pacemaker repeats it after the failover. */
 bool qm__migration_give_way(qm_engine *e, GError **why);
 
+/* migrate_to waits for this worker, so it gives way from now on. */
+void qm__precopy_is_awaited(qm_engine *e);
+
 #endif

@@ -53,9 +53,11 @@ qm__backups_note(const qm_cib *cib, const GPtrArray *vms)
     g_autofree char *before = NULL, *text = NULL;
     g_auto(qm_backup_schedule) schedule = {0};
     g_autofree char *start = NULL;
+    g_autoptr(GError) why = NULL;
 
-    if (!qm__backup_schedule_parse(settings, &schedule, NULL))
+    if (settings == NULL)
         return;
+    (void) qm__backup_schedule_parse(settings, &schedule, &why);
     start = g_strdup_printf(
         "%" PRIi64, qm__backup_schedule_last(&schedule, g_get_real_time()));
     qm__strv_append(&settings, start);
@@ -64,8 +66,13 @@ qm__backups_note(const qm_cib *cib, const GPtrArray *vms)
             qm__strv_append(&settings, vm->resource);
     text = g_strjoinv(" ", settings);
     before = survey_read(survey_dir(), STATE, "");
-    if (!qm__same(before, text))
-        survey_write(survey_dir(), STATE, "", text);
+    if (qm__same(before, text))
+        return;
+    survey_write(survey_dir(), STATE, "", text);
+    if (why != NULL)
+        qm__warning(
+            "%s; no backups are made until quickmig schedule set corrects that",
+            why->message);
 }
 
 static GPid worker;

@@ -57,41 +57,6 @@ choose_target(xmlDocPtr doc, const char *prefix)
 
 /* --- both ---------------------------------------------------------------- */
 
-void
-qm__xml_add_login(xmlNode *disk, const char *user, const char *type,
-                  const char *secret)
-{
-    if (user != NULL)
-        qm__xml_add_with(qm__xml_add_with(disk, "auth", "username", user, NULL),
-                         "secret", "type", type,
-                         g_uuid_string_is_valid(secret) ? "uuid" : "usage",
-                         secret, NULL);
-}
-
-static void
-add_host(xmlNode *source, const char *portal)
-{
-    const char *port;
-    g_autofree char *name = qm__portal_split(portal, &port);
-    xmlNode *host = qm__xml_add_with(source, "host", "name", name, NULL);
-
-    if (port != NULL)
-        qm__xml_set(host, "port", port);
-}
-
-void
-qm__xml_add_server(xmlNode *disk, const char *protocol, const char *name,
-                   const qm_url *url)
-{
-    xmlNode *source = qm__xml_add_with(disk, "source", "protocol", protocol,
-                                       "name", name, NULL);
-
-    if (url->portal != NULL)
-        add_host(source, url->portal);
-    for (char **portal = url->more; portal != NULL && *portal != NULL; portal++)
-        add_host(source, *portal);
-}
-
 char *
 qm__disk_at(const qm_url *lun, const char *path, const char *format)
 {

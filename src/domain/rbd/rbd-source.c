@@ -8,6 +8,8 @@
 #include "rbd-source.h"
 #include "domain/domxml-internal.h"
 
+#define WITH_MONITORS "^ceph://([^@/]*@)?[^@/]+/"
+
 bool
 qm__layer_is_rbd(const qm_disk *layer)
 {
@@ -99,11 +101,12 @@ qm__rbd_disk_in(const char *address, const char *name)
     xmlNode *disk =
         qm__xml_open("<disk type='network'/>", "a disk", &doc, NULL);
 
-    if (disk == NULL || !g_str_has_prefix(address, "ceph://") ||
+    if (disk == NULL ||
+        !g_regex_match_simple(WITH_MONITORS, address, G_REGEX_RAW, 0) ||
         !qm_url_parse(address, &url, NULL))
         return NULL;
     path = qm__url_pool_path(url);
-    if (path[1] != NULL || url->portal == NULL)
+    if (path[1] != NULL)
         return NULL;
     image = g_strconcat(path[0], "/", name, NULL);
     if (url->user != NULL)

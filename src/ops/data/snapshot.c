@@ -231,6 +231,22 @@ change(qm_session *s, const qm_snapshot_request *request,
                : qm__snapshot_delete(s, request->name, error);
 }
 
+/* Without the storage's tools, quickmig cannot have taken any. */
+static bool
+list_on_storage(qm_session *s, qm_snapshot_result *ret, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__storage_has_snapshots(s->disks) ||
+        qm__storage_snapshot_list(s, ret, &why))
+        return true;
+    if (why->code != QM_ERROR_UNSUPPORTED)
+        return qm__propagate(error, &why);
+    qm__op_warn(s->ctx, "the storage's snapshots are not listed: %s",
+                why->message);
+    return true;
+}
+
 /* A list must not wait for a backup, and needs no working node. */
 static bool
 list(const qm_op_context *ctx, const char *vm, qm_snapshot_result *ret,
@@ -267,10 +283,9 @@ list(const qm_op_context *ctx, const char *vm, qm_snapshot_result *ret,
     ret->deleting = g_steal_pointer(&note->data.deleting);
     return qm_vault_read_xml(vault, &xml, error) &&
            qm__vm_disks(xml, note, QM_DISKS_BOOT, &layers, error) &&
-           (!qm__storage_has_snapshots(layers) ||
-            qm__storage_snapshot_list(
-                &(qm_session){.ctx = ctx, .local.target = ref, .disks = layers},
-                ret, error));
+           list_on_storage(
+               &(qm_session){.ctx = ctx, .local.target = ref, .disks = layers},
+               ret, error);
 }
 
 static bool

@@ -276,8 +276,10 @@ is_waiting(watch *w)
     if (!w->e->precopy || w->asked)
         return false;
     w->asked = qm__worker_asked(qm__engine_uuid(w->e));
-    if (w->asked)
+    if (w->asked) {
         QM_CRASH_POINT("precopy-asked");
+        qm__precopy_is_awaited(w->e);
+    }
     if (w->asked || w->waiting != 0)
         return !w->asked;
     qm__live_look(w->e->live, &view);
