@@ -17,6 +17,8 @@ guidesdir = $(docdir)/guides
 dist_guides_DATA = \
 	doc/guides/ansible.md \
 	doc/guides/backup.md \
+	doc/guides/disaster-recovery.md \
+	doc/guides/proxmox.md \
 	doc/guides/cluster-setup.md \
 	doc/guides/console-events.png \
 	doc/guides/console-history.png \

@@ -10,7 +10,7 @@
 set -euo pipefail
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?the build directory}"
 if [[ $# -eq 0 ]]; then
-    for release in efcbd89 ef9036d; do "$0" $release; done
+    for release in efcbd89 de9b3152; do "$0" $release; done
     exit
 fi
 BASELINE=$1

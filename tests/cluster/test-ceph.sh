@@ -54,15 +54,17 @@ protect_it() {
     is_false grep UNFENCED <<<"$OUT" || die "$OUT"
 }
 
-data_refusals() {
-    ends n1 4 quickmig snapshot create web
-    says "not a file.*on its storage"
-    ends n1 4 quickmig clone web web2
-    says "not a file.*virt-clone"
-    ends n1 4 quickmig backup web "$SHARED/backups"
-    says "not a file.*backup-begin"
-    ends n1 4 quickmig restore web "$SHARED/backups"
-    says "not a file.*qemu-img"
+# test-data-storages.sh compares the data.
+backups() {
+    ends n1 0 quickmig snapshot create web first --description='-a <b>'
+    ends n1 0 quickmig backup web "$SHARED/backups"
+    ends n1 0 quickmig backup web "$SHARED/backups"
+    says "incremental backup"
+    ends n2 0 quickmig snapshot list web
+    says "^first .* storage .* -a <b>"
+    ends n1 0 quickmig snapshot delete web first
+    ends n1 0 quickmig backup --forget web
+    [[ $(rbd snap ls vms/web --format json) == '[]' ]] || die "snapshots are left"
     vm_same_boot web
 }
 
@@ -370,7 +372,7 @@ protect_it
 if [[ $# -gt 0 ]]; then
     for name; do step "$name"; done
 else
-    step data_refusals
+    step backups
     step migrate
     with_all step in_place
     step false_fencing

@@ -14,12 +14,20 @@ set -euo pipefail
 BACKUP=$SHARED/backup METRICS=/run/quickmig.prom
 
 refusals() {
+    local clone
     say "--- refusals"
     vm_create db lun -- --memory 96
     refuses 4 'not a file.*on its storage' on n1 quickmig snapshot create db
-    refuses 4 'not a file.*virt-clone' on n1 quickmig clone db db2
-    refuses 4 'not a file.*qemu-img' on n1 quickmig restore db "$BACKUP"
-    refuses 1 'db was not backed up.*backup-begin' on n1 quickmig backup --all "$BACKUP"
+    refuses 4 'name a LUN or device with --disk' on n1 quickmig clone db db2
+    refuses 2 "one of the VM's disks" on n1 quickmig clone db db2 --disk vdz=/dev/null
+    on n1 mkdir "$SHARED/db2"
+    clone=(on n1 quickmig clone db db2 --vault "$SHARED/db2" --disk)
+    refuses 4 'already disk vda of VM db' "${clone[@]}" "vda=$(lab lun url db-disk)" --force
+    refuses 4 'and disk vda needs' "${clone[@]}" "vda=$(lab lun create small 8M)"
+    echo data 1<>"$(lab lun path small)"
+    refuses 4 'holds data' "${clone[@]}" "vda=$(lab lun url small)"
+    on n1 quickmig backup --all "$BACKUP"
+    refuses 4 'overwritten for good' on n1 quickmig restore db "$BACKUP"
     on n1 quickmig backup --forget db
     refuses 0 '"backup" *: *null' on n1 quickmig status db --json
     on n1 quickmig remove db --yes

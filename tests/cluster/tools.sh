@@ -5,6 +5,7 @@
 # For tests of libvirt's tools on protected VMs, sourced after lib.sh.
 #
 #   qcow2_define NODE NAME [vm-xml OPTION...]   a libvirt VM on a shared qcow2 file
+#   tiny_define NODE NAME [DEVICES] [OS]        the same with a boot sector as its guest
 #   protect NODE NAME                           with a directory vault
 #   at NAME COMMAND...                          on the VM's node
 #   other_node NAME                             one that does not run it
@@ -24,6 +25,22 @@ qcow2_define() {
     lab vm-xml "$name" --disk-file "$SHARED/$name.qcow2" "$@" |
         sed "s/type='raw' cache/type='qcow2' cache/" >"$QM_LAB_DIR/$name.xml"
     on "$node" virsh -q define "$QM_LAB_DIR/$name.xml"
+}
+
+tiny_define() {
+    local guest=$QM_LAB_DIR/tiny
+    as --32 -o "$guest.o" "$QM_SRC/tests/admin/tiny-guest.s"
+    objcopy -O binary "$guest.o" "$guest"
+    echo "$2" | dd of="$guest" bs=512k seek=1 conv=sync status=none
+    chmod 777 "$QM_LAB_DIR/shared"
+    qemu-img convert -f raw -O qcow2 "$guest" "$QM_LAB_DIR/shared/$2.qcow2"
+    on "$1" virsh -q define /dev/stdin <<XML
+<domain type='qemu'><name>$2</name><memory unit='MiB'>16</memory><features><acpi/></features>
+<os><type arch='x86_64' machine='pc'>hvm</type>${4:-}</os><devices>${3:-}
+<disk type='file'><driver type='qcow2' cache='none'/><source file='$SHARED/$2.qcow2'/>
+<target dev='vda'/></disk><controller type='usb' model='none'/><memballoon model='none'/>
+</devices></domain>
+XML
 }
 
 # The lab's shared directory looks like local storage.

@@ -5,7 +5,7 @@ import os
 import re
 import time
 
-from machine import STORE
+from machine import KINDS, STORE
 from steps import (ANY, LIVE, check_new_vm, listed_backups, require,
                    run_backup, step)
 
@@ -18,7 +18,7 @@ def stored(vm):
 
 
 def number_of(path):
-    found = re.search(r"virtnbdbackup\.(\d+)", path.name)
+    found = re.search(r"(?:virtnbdbackup|image)\.(\d+)", path.name)
     return int(found[1]) if found else 0
 
 
@@ -27,7 +27,8 @@ def files_of(vm, point):
     chain, number = point.split("/")
     return sorted(
         path for path in (vm.lab.real(vm.store) / vm.name / chain).iterdir()
-        if (number_of(path) <= int(number) if path.suffix == ".data" else
+        if (number_of(path) <= int(number)
+            if path.suffix in (".data", ".qcow2") else
             number_of(path) == int(number) and
             path.suffix in (".label", ".xml", ".nvram")))
 
@@ -55,7 +56,7 @@ def audit(vm):
         if state not in vm.restored:
             name = vm.new_name(f"{vm.name}r")
             require(vm.quickmig("restore", vm.name, *moments[point].point,
-                                "--as", name, unless="."),
+                                "--as", name, *vm.new_storage(), unless="."),
                     f"a good backup cannot be restored: {point}")
             check_new_vm(vm, name, moments[point].disks)
             vm.restored.add(state)
@@ -213,7 +214,8 @@ def nights(vm, chains=None):
         points.add(night(vm, rules, *["--full"] * new_chain)["point"])
         if vm.state == "running":
             vm.write(vm.xml())
-    require(vm.state == "running" or len(points) == 1,
+    require(vm.state == "running" or len(points) == 1 or
+            vm.kind not in KINDS,
             f"equal copies displace the history: {sorted(points)}")
     audit(vm)
 

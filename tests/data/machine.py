@@ -49,6 +49,7 @@ class DataLab(tinylab.TinyLab):
     def __init__(self, keep):
         super().__init__(keep)
         self.nodes = self.nodes[:2]
+        self.devices = []  # loop devices, which end with their last close
 
     def set_up(self):
         super().set_up()
@@ -88,7 +89,16 @@ class DataLab(tinylab.TinyLab):
         return done
 
 
+def blocks_of(data):
+    return (0, *(
+        data[at] if data.count(data[at], at, at + BLOCK) == BLOCK else -1
+        for at in range(BLOCK, len(data), BLOCK)))
+
+
 class Machine:
+    keeps_old_data = True  # in a restore
+    keeps_snapshots = False
+
     def __init__(self, lab, name, dice):
         self.lab, self.name, self.dice = lab, name, dice
         self.dir = f"{benchlab.SHARED}/{name}"
@@ -105,12 +115,9 @@ class Machine:
         self.days = 0         # that have passed, for the backups
         self.serial = 0
 
-    def create(self, kind):
-        lab, self.kind = self.lab, kind
-        real = lab.real(self.dir)
-        for path in (real, real / "fast"):
-            path.mkdir()
-            path.chmod(0o777)
+    def create_disks(self):
+        """Returns their XML."""
+        lab, kind, real = self.lab, self.kind, self.lab.real(self.dir)
         second = "raw" if kind == "raw" else "qcow2"
         if kind == "chain":
             shutil.copy(lab.image, real / "template")
@@ -120,7 +127,6 @@ class Machine:
             run("qemu-img", "convert", "-O", "qcow2", lab.image,
                 real / "a.qcow2")
         run("qemu-img", "create", "-f", second, real / f"b.{second}", "1M")
-        (real / "vars").write_bytes(bytes(BLOCK))
         first = ("file", "qcow2", f"file='{self.dir}/a.qcow2'")
         if kind == "volume":
             first = ("volume", "qcow2", f"pool='{self.name}' volume='a.qcow2'")
@@ -128,13 +134,22 @@ class Machine:
                 lab.on(node, "virsh", "pool-define-as {0} dir --target {1}; "
                        "pool-autostart {0}; pool-start {0}".format(
                            self.name, self.dir))
+        return DISK.format(*first, "vda") + DISK.format(
+            "file", second, f"file='{self.dir}/b.{second}'", "vdb")
+
+    def create(self, kind):
+        lab, self.kind = self.lab, kind
+        real = lab.real(self.dir)
+        for path in (real, real / "fast"):
+            path.mkdir()
+            path.chmod(0o777)
+        (real / "vars").write_bytes(bytes(BLOCK))
         lab.console(self.name).touch()
         lab.console(self.name).chmod(0o666)
         lab.on("n1", "virsh", "define", lab.write("new.xml", DOMAIN.format(
             name=self.name, uuid=uuid.uuid4(), console=lab.console(self.name),
-            flash=FLASH.format(real / "vars") * (kind == "uefi"),
-            disks=DISK.format(*first, "vda") + DISK.format(
-                "file", second, f"file='{self.dir}/b.{second}'", "vdb"))))
+            flash=FLASH.format(real / "vars") * (kind in ("uefi", "block")),
+            disks=self.create_disks())))
         self.disks = dict.fromkeys(("vda", "vdb"), (0,) * BLOCKS)
         lab.on("n1", "quickmig", "protect", self.name, "--force")
         self.state = "running"
@@ -149,6 +164,16 @@ class Machine:
     def new_name(self, prefix):
         self.serial += 1
         return f"{prefix}{self.serial}"
+
+    def allows(self, step):
+        return True
+
+    def new_storage(self):
+        """The options of a command that makes a new VM."""
+        return self.dice.choice(((), ("--to", f"{self.dir}/fast")))
+
+    def has_file(self, path):
+        return self.lab.real(path).exists()
 
     # --- commands
 
@@ -214,10 +239,7 @@ class Machine:
                     "locking": "off"}, **({} if form == "raw" else
                                           {"backing": image})}
             run("qemu-img", "convert", f"json:{json.dumps(image)}", out)
-            data = out.read_bytes()
-            disks[target] = (0, *(
-                data[at] if data.count(data[at], at, at + BLOCK) == BLOCK
-                else -1 for at in range(BLOCK, len(data), BLOCK)))
+            disks[target] = blocks_of(out.read_bytes())
         return disks
 
     def write(self, xml, zero=False):
@@ -274,7 +296,8 @@ class Machine:
     def listed(self):
         return {s["name"]: s for s in json.loads(self.lab.on(
             self.dice.choice(self.lab.nodes), "quickmig", "snapshot", "list",
-            self.name, "--json"))["snapshots"]}
+            self.name, "--json"))["snapshots"]
+            if not s["name"].startswith("quickmig-replaced-")}
 
     def forget_unlisted(self):
         """After a step that is meant to destroy snapshots."""

@@ -199,16 +199,18 @@ def restore(vm, index=None):
         require(not vm.quickmig(*command, unless="only the .* has disk"),
                 "it has skipped a disk")
         command += ("--force",)
-    kept = [vm.lab.real(path) for path in vm.quickmig(*command)["kept"]]
-    require(kept and all(path.exists() for path in kept), "nothing is kept")
+    kept = vm.quickmig(*command)["kept"]
+    require(bool(kept) == vm.keeps_old_data and all(map(vm.has_file, kept)),
+            f"it claims to keep {kept}")
     vm.quickmig("restore", vm.name, "--delete-old")
-    require(not any(path.exists() for path in kept), "old files are left")
-    vm.disks, vm.snapshots = vm.after_return(moment), {}
+    require(not any(map(vm.has_file, kept)), "old files are left")
+    vm.disks = vm.after_return(moment)
+    vm.snapshots = vm.snapshots if vm.keeps_snapshots else {}
     lose_memory(vm)
 
 
 def check_new_vm(vm, name, disks):
-    new = Machine(vm.lab, name, vm.dice)
+    new = type(vm)(vm.lab, name, vm.dice)
     xml = new.xml()
     new.expect(disks, xml)
     original = vm.lab.on("n1", "quickmig", "vault", "show", vm.name, "--xml")
@@ -222,14 +224,15 @@ def check_new_vm(vm, name, disks):
 @step(2, ANY)
 def clone(vm):
     name = vm.new_name(f"{vm.name}c")
-    vm.quickmig("clone", vm.name, name, "--to", f"{vm.dir}/fast")
+    vm.quickmig("clone", vm.name, name, *vm.new_storage())
     check_new_vm(vm, name, vm.disks)
 
 
 @step(1, ANY, lambda vm: vm.backups)
 def restore_as(vm, index=None):
     name, moment = vm.new_name(f"{vm.name}r"), some_backup(vm, index)
-    vm.quickmig("restore", vm.name, *moment.point, "--as", name)
+    vm.quickmig("restore", vm.name, *moment.point, "--as", name,
+                *vm.new_storage())
     check_new_vm(vm, name, moment.disks)
 
 

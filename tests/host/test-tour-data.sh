@@ -81,4 +81,16 @@ restores() {
     [[ $(count_boots "$HERE") == $((boots + 1)) ]] || fail "UEFI variables were lost"
 }
 
-tour backups snapshots new_chain isolation restores
+rehearsal() {
+    qm n2 restore web "$BACKUP" --rehearse
+    answers '.result != "failed"'
+    works n2 find /var/tmp /var/lib/libvirt/swtpm -name 'quickmig-*' -o -name '716d2d73-*'
+    [[ -z $OUT ]] || fail "left behind: $OUT"
+    qm n1 schedule set "$BACKUP" --days sun
+    qm n2 schedule show
+    answers '.schedule.days == "sun"'
+    qm n2 schedule remove
+    answers '.changed'
+}
+
+tour backups rehearsal snapshots new_chain isolation restores
