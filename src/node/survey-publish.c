@@ -28,9 +28,7 @@ survey_tell_facts(const survey *s)
     int64_t age = survey_facts_age(s->dir);
 
     if (g_strcmp0(before, text) == 0 ||
-        (told != NULL && (!qm__facts_worth_telling(told, now, age) ||
-                          (qm__attr_batch_is_empty(s->batch) &&
-                           qm__facts_can_wait(told, now, age)))))
+        (told != NULL && !qm__facts_worth_telling(told, now, age)))
         return false;
     survey_tell(s, QM_TOLD_FACTS, NULL, text);
     return true;

@@ -167,14 +167,6 @@ is_other_host(const qm_node_facts *a, const qm_node_facts *b)
            a->features != b->features;
 }
 
-/* Does it say how fast the storage is, for the first time? */
-static bool
-is_first_rate(const qm_node_facts *told, const qm_node_facts *now)
-{
-    return (told->storage_mbs == 0 && now->storage_mbs > 0) ||
-           (told->storage_us == 0 && now->storage_us > 0);
-}
-
 static bool
 is_memory_step(const qm_node_facts *told, const qm_node_facts *now)
 {
@@ -191,34 +183,27 @@ qm__facts_steady_memory(const qm_node_facts *told, const qm_node_facts *now)
                                                      : told->memory_free;
 }
 
+static bool
+has_doubled_or_halved(uint64_t before, uint64_t now)
+{
+    return now > 2 * before || before > 2 * now;
+}
+
 bool
 qm__facts_worth_telling(const qm_node_facts *told, const qm_node_facts *now,
                         int64_t age)
 {
-    g_autofree char *before = NULL, *after = NULL;
-
-    if (is_other_host(told, now) || is_first_rate(told, now))
+    if (is_other_host(told, now) ||
+        (told->storage_mbs == 0 && now->storage_mbs > 0))
         return true;
-    if (age < OFTEN)
-        return false;
-    if (abs((int) told->load - (int) now->load) >= LOAD_STEP ||
-        is_memory_step(told, now))
+    if (age >= OFTEN && is_memory_step(told, now))
         return true;
-    before = qm__facts_to_json(told);
-    after = qm__facts_to_json(now);
-    return age >= SELDOM && strcmp(before, after) != 0;
-}
-
-bool
-qm__facts_can_wait(const qm_node_facts *told, const qm_node_facts *now,
-                   int64_t age)
-{
-    return !is_other_host(told, now) &&
-           (told->storage_mbs != 0 || now->storage_mbs == 0) &&
-           !is_memory_step(told, now) &&
-           (age < SELDOM ||
-            (!is_first_rate(told, now) &&
-             abs((int) told->load - (int) now->load) < LOAD_STEP));
+    return age >= SELDOM &&
+           (abs((int) told->load - (int) now->load) >= LOAD_STEP ||
+            (told->storage_us == 0 && now->storage_us > 0) ||
+            abs((int) told->net_mbs - (int) now->net_mbs) * 100 >
+                (int) MAX(now->link_mbs, 100) * LOAD_STEP ||
+            has_doubled_or_halved(told->storage_mbs, now->storage_mbs));
 }
 
 qm_node_facts *

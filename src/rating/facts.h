@@ -55,15 +55,11 @@ void qm__facts_free(qm_node_facts *facts);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_node_facts, qm__facts_free)
 
 /* Is it worth an update of the cluster's state?  @age: of what was told, µs.
- * Another host, or the first rate of its storage: at once.  Steps of memory and
- * load that mean something: at most every half minute.  All else: after ten
+ * Another host, or the first rate of its storage: at once.  A step of the
+ * memory: every half minute.  One of the load or the storage's speed: every ten
  * minutes. */
 bool qm__facts_worth_telling(const qm_node_facts *told,
                              const qm_node_facts *now, int64_t age);
-/* If so, can it wait until other attributes change?  A step of the load waits
- * ten minutes at most. */
-bool qm__facts_can_wait(const qm_node_facts *told, const qm_node_facts *now,
-                        int64_t age);
 /* The free memory that opinions of VMs go by: as @told (NULL: never) until it
  * is a step away.  They name it, and it is another one at each look. */
 uint64_t

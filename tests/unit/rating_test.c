@@ -168,6 +168,8 @@ test_facts_churn(void **state)
     assert_false(qm__facts_worth_telling(&told, &now, 9000 * QM_S));
     now.load = 29;
     now.memory_free = 4001;
+    assert_false(qm__facts_worth_telling(&told, &now, 9000 * QM_S));
+    now.load = 90;
     assert_false(qm__facts_worth_telling(&told, &now, 599 * QM_S));
     assert_true(qm__facts_worth_telling(&told, &now, 600 * QM_S));
     now.memory_free = 4000;

@@ -288,12 +288,6 @@ qm__attr_batch_add(qm_attr_batch *batch, const char *name, const char *value,
     g_queue_push_tail(&batch->changes, c);
 }
 
-bool
-qm__attr_batch_is_empty(const qm_attr_batch *batch)
-{
-    return batch->changes.length == 0;
-}
-
 void
 qm__attr_batch_drop(qm_attr_batch *batch, const char *prefix)
 {

@@ -33,7 +33,6 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_attr_batch, qm__attr_batch_free)
  * a ban of that vault's VM; else NULL. */
 void qm__attr_batch_add(qm_attr_batch *batch, const char *name,
                         const char *value, const char *banned_vault);
-bool qm__attr_batch_is_empty(const qm_attr_batch *batch);
 /* Forgets the changes of attributes whose names have @prefix. */
 void qm__attr_batch_drop(qm_attr_batch *batch, const char *prefix);
 /* In order.  False: some are left to a later survey. */
