@@ -11,6 +11,7 @@
 #include <string.h>
 #include <crm/crm.h>
 #include <crm/cib.h>
+#include "backup-failure.h"
 #include "base/fd.h"
 #include "base/timeouts.h"
 #include "cib-news.h"
@@ -176,7 +177,7 @@ is_lasting_constraint(const xmlNode *change, const char *path)
 }
 
 static void
-read_configuration(const xmlNode *change, const char *path, qm_cib_news *news)
+read_configuration(xmlNode *change, const char *path, qm_cib_news *news)
 {
     if (strstr(path, "/constraints") != NULL) {
         news->any |= is_lasting_constraint(change, path);
@@ -186,6 +187,8 @@ read_configuration(const xmlNode *change, const char *path, qm_cib_news *news)
     news->resources |= strstr(path, "/resources") != NULL &&
                        strstr(path, "/meta_attributes") == NULL &&
                        !brings(change, "meta_attributes");
+    news->resources |= touches(change, path, QM_META_BACKUP_FAILED) ||
+                       touches(change, path, QM_META_RESTORE_TEST);
 }
 
 void

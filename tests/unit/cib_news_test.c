@@ -92,6 +92,11 @@ static const struct {
             "/cib/configuration/resources/primitive[@id=&apos;vm1&apos;]",
             "<meta_attributes id='m'/>"),
      true, false, NULL},
+    {"the result of a rehearsed restore",
+     CHANGE(
+         "create", "/cib/configuration/resources/primitive/meta_attributes",
+         "<nvpair id='m-quickmig-restore-test' name='quickmig-restore-test'/>"),
+     true, true, NULL},
     {"a new VM",
      CHANGE("create", "/cib/configuration/resources", "<primitive id='vm3'/>"),
      true, true, NULL},

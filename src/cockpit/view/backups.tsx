@@ -54,7 +54,7 @@ function ScheduleDialog({ schedule, close }: { schedule: Schedule | null; close:
 }
 
 function ScheduleCard() {
-    const tasks = useTasks().map(task => `${task.id} ${task.state}`).join();
+    const tasks = useTasks().map(task => [task.id, task.state]).join();
     const { value, error, busy } = useAnswer<{ schedule: Schedule | null }>(["schedule", "show"], tasks);
     const schedule = value?.schedule ?? null;
     const [editing, setEditing] = useState(false);

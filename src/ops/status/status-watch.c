@@ -145,6 +145,9 @@ is_same(const qm_vm_ref *a, const qm_vm_ref *b)
 {
     return g_strcmp0(a->vault, b->vault) == 0 &&
            g_strcmp0(a->hypervisor, b->hypervisor) == 0 &&
+           g_strcmp0(a->backup_failure, b->backup_failure) == 0 &&
+           g_strcmp0(a->restore_test, b->restore_test) == 0 &&
+           a->backup_owed_us == b->backup_owed_us &&
            qm__config_equal(a->config, b->config);
 }
 
@@ -386,6 +389,7 @@ poll_health(watch *w)
     g_autoptr(GHashTable) health = NULL;
     bool changed = qm__passed(w->stale_at);
 
+    w->configured |= changed; /* a scheduled backup may be owed by now */
     w->health_at = qm__deadline_in(HEALTH_EVERY);
     if (w->due && w->refresh_at < w->health_at)
         return;
