@@ -66,7 +66,7 @@ killed_backup() {
     # shellcheck disable=SC2016 # for the script
     hang_backup '/usr/bin/virtnbdbackup --startonly "$@"; virsh domfsfreeze web'
     refuses 0 'backup +web' on n1 quickmig jobs
-    refuses 4 'another operation' on n2 quickmig snapshot create web
+    refuses 4 'backup of web on n1 is in progress' on n2 quickmig snapshot create web
     on n1 kill -9 "$(<"$QM_LAB_DIR/hung")"
     wait $! || true
     eventually "it is not reported" prints 'failed: it was interrupted' on n2 quickmig status

@@ -22,7 +22,7 @@ boot_from_scsi() { # IMAGE
     # shellcheck disable=SC2016 # for the other shells
     unshare -m sh -ec 'mount -o loop,offset=1M "$1" /mnt; chroot /mnt sh -ec "$2"' - "$1" '
         version=$(ls /lib/modules)
-        mktirfs -o "/boot/initrd.img-$version" -m no -M no \
+        TMPDIR=/tmp mktirfs -o "/boot/initrd.img-$version" -m no -M no \
             --include-modules=virtio_pci,virtio_scsi,sd_mod "$version"
         sed -i s/vda1/sda1/ /boot/grub/grub.cfg /etc/fstab'
 }
