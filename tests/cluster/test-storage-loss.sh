@@ -4,7 +4,7 @@
 # timeout: 1800
 # all: each case takes minutes; sim/scenarios has the decisions
 #
-# on_storage_loss=failover with the default delay, on files, LUNs and RBD.
+# on_storage_loss=failover with the default delay, on files, LUNs, block devices and RBD.
 # Arguments: the steps to run.  OUTAGE: for how many seconds all nodes lose the target.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
@@ -15,9 +15,14 @@ set -euo pipefail
 . "$(dirname "$0")/share-outage.sh"
 
 GUEST=(--tick 1000 --disk 1000)
+declare -A PATHS=() # by node: the process behind its block device
 
 start_on_n1() { # VM KIND
     vm_create "$1" "$2" on_storage_loss=failover -- "${GUEST[@]}"
+    run_on_n1 "$1"
+}
+
+run_on_n1() { # VM
     on n1 crm_resource --move -r "$1" -N n1 --quiet
     vm_start "$1"
     on n1 crm_resource --clear -r "$1"
@@ -103,10 +108,65 @@ files() {
     cluster_idle
 }
 
+# Gives NODE its own path to one image: a loop device over a FUSE export.
+attach_device() { # NODE
+    local export=$QM_LAB_DIR/$1.export loop held
+    touch "$export"
+    unshare --mount qemu-storage-daemon --daemonize --pidfile "$export.pid" \
+        --blockdev "file,node-name=disk,locking=off,filename=$QM_LAB_DIR/shared/device.img" \
+        --export "fuse,id=e,node-name=disk,writable=on,mountpoint=$export"
+    PATHS[$1]=$(<"$export.pid")
+    loop=$(nsenter --mount --target "${PATHS[$1]}" losetup --find --show --direct-io=on "$export")
+    # shellcheck disable=SC2034 # the kernel frees it at the last close
+    exec {held}<"$loop"
+    losetup --detach "$loop"
+    on "$1" mknod -m 666 /dev/shm/array b "$(stat -c %Hr "$loop")" "$(stat -c %Lr "$loop")"
+}
+
+# A lab node cannot end while its processes wait for the device.
+lose_path_until_fenced() {
+    kill -STOP "${PATHS[n1]}"
+    stays_until $((SECONDS + 100)) device
+    (($(on n1 pgrep -c -r D -x quickmig-io) <= 2)) || die "blocked reads pile up"
+    LAB_POLL=1 lab_wait_until 120 grep -qE '(reboot|off) node=n1' "$QM_LAB_DIR/fence.log" || die "n1 is not fenced"
+    kill -KILL "${PATHS[n1]}"
+    unset 'PATHS[n1]'
+}
+
+device() {
+    truncate -s 64M "$QM_LAB_DIR/shared/device.img"
+    attach_device n1
+    attach_device n2
+    lab vm-xml device --disk-file /dev/shm/array "${GUEST[@]}" |
+        sed "s/<disk type='file'/<disk type='block'/; s/<source file=/<source dev=/" \
+            >"$QM_LAB_DIR/device.xml"
+    vm_vault_create device dir
+    configure "$(primitive device VirtualMachine vault="${VM_VAULT[device]}" \
+        on_storage_loss=failover -- allow-migrate=true target-role=Stopped -- \
+        start=180s stop=300s monitor=30s)"
+    run_on_n1 device
+    : >"$QM_LAB_DIR/fence.log"
+    fails_over device lose_path_until_fenced
+    vm_other_boot device
+    ends n2 0 quickmig poweroff device
+    lab start n1
+    : >"$QM_LAB_DIR/fence.log"
+    cluster_idle
+}
+
+clean_up() {
+    local code=$?
+    set +e
+    ((${#PATHS[@]} == 0)) || kill -KILL "${PATHS[@]}"
+    (exit "$code")
+    cluster_down
+}
+
 cluster_up 2
+trap clean_up EXIT
 share_up
 node_daemons_up
-[[ $# -gt 0 ]] || set -- lun whole_array files image
+[[ $# -gt 0 ]] || set -- lun whole_array files device image
 for step; do
     say "--- $step"
     $step

@@ -9,7 +9,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/file.h>
 #include <unistd.h>
+#include "base/runtime.h"
 #include "base/fail.h"
 #include "base/fs-cache.h"
 #include "disk/disk.h"
@@ -104,16 +106,46 @@ open_path(path_io *io, bool sync, GError **error)
            fail(io, error);
 }
 
+static int64_t
+run_flock(const qm_io_call *call, void *data)
+{
+    return flock(call->fd, LOCK_EX);
+}
+
+/* A read from a hung device cannot be killed, but a wait for this lock can.  So
+ * an outage holds one helper, however often the device is checked.  Returns -1
+ * without a lock; after a timeout, the following calls time out too. */
+static int
+lock_device(path_io *io)
+{
+    g_autofree char *digest =
+        g_compute_checksum_for_string(G_CHECKSUM_SHA256, io->path, -1);
+    g_autofree char *path =
+        g_strdup_printf("%s/device-%.16s.lock", qm__run_dir(), digest);
+    qm_io_call call = {.run = run_flock};
+
+    call.fd = qm__share_openat(io->share, AT_FDCWD, path,
+                               O_RDONLY | O_CREAT | O_NOFOLLOW, 0600);
+    if (call.fd >= 0)
+        (void) qm__share_call(io->share, &call, NULL, NULL);
+    return call.fd;
+}
+
 /* Any answer counts.  Without O_DIRECT, the open has still asked the server. */
 static bool
 path_ping(const qm_disk *layer, const qm_disk_host *host, GError **error)
 {
     g_autoptr(path_io) io = new_io(layer->path, host->deadline);
+    int lock = layer->device ? lock_device(io) : -1;
     char block[QM_DISK_BLOCK];
+    bool answered =
+        (open_file(io, O_DIRECT) &&
+         qm__share_pread(io->share, io->fd, block, sizeof block, 0) >= 0) ||
+        errno != ETIMEDOUT || fail(io, error);
 
-    return (open_file(io, O_DIRECT) &&
-            qm__share_pread(io->share, io->fd, block, sizeof block, 0) >= 0) ||
-           errno != ETIMEDOUT || fail(io, error);
+    if (lock >= 0)
+        (void) qm__share_close(io->share, lock);
+    return answered;
 }
 
 static bool

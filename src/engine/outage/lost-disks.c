@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A loss can cost the guest its memory, so it is taken from the path that the
- * guest itself uses: its mount, its gate, or its QEMU.
+ * guest itself uses: its mount, block device, gate or QEMU.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -93,7 +93,15 @@ hangs(qm_vm *vm, const qm_disk *layer)
            !answered;
 }
 
-/* Of the disks to which QEMU connects itself. */
+static bool
+device_hangs(const qm_disk *layer)
+{
+    qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(ANSWER_TIME));
+
+    return !qm__disk_ping(layer, &host, NULL);
+}
+
+/* Of block devices, and the disks to which QEMU connects itself. */
 static qm_loss
 connections_loss(const uint8_t *uuid, bool *ret_any)
 {
@@ -101,19 +109,23 @@ connections_loss(const uint8_t *uuid, bool *ret_any)
     g_autoptr(GPtrArray) layers = NULL;
     g_autoptr(qm_vm) vm = NULL;
     g_autofree char *xml = NULL;
+    qm_loss loss = QM_LOSS_NONE;
 
     *ret_any = !qm__vm_open(qm__config_params(NULL)->hypervisor, uuid, deadline,
                             &vm, NULL) ||
                !qm__vm_live_xml(vm, deadline, &xml, NULL) ||
                !qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL);
     QM_EACH_IN (const qm_disk, layer, layers) {
-        if (qm__disk_type(layer)->check_fencing == NULL)
-            continue;
-        *ret_any = true;
-        if (hangs(vm, layer))
-            return QM_LOSS_FENCEABLE;
+        bool device = layer->device && layer->path != NULL;
+        bool fenceable = qm__disk_type(layer)->check_fencing != NULL;
+
+        *ret_any |= device || fenceable;
+        if (device && device_hangs(layer))
+            return QM_LOSS_UNFENCED;
+        if (fenceable && loss == QM_LOSS_NONE && hangs(vm, layer))
+            loss = QM_LOSS_FENCEABLE;
     }
-    return QM_LOSS_NONE;
+    return loss;
 }
 
 qm_loss
@@ -121,7 +133,10 @@ qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent)
 {
     g_autoptr(qm_mount) hung = qm__outage_of_disks(vm->uuid, vault);
     qm_loss loss = hung != NULL ? QM_LOSS_UNFENCED : gates_loss(vm);
+    qm_loss other = QM_LOSS_NONE;
 
     *ret_silent = false;
-    return loss != QM_LOSS_NONE ? loss : connections_loss(vm->uuid, ret_silent);
+    if (loss != QM_LOSS_UNFENCED)
+        other = connections_loss(vm->uuid, ret_silent);
+    return MAX(loss, other);
 }

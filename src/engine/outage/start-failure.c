@@ -25,7 +25,9 @@ reach_layer(const qm_disk *layer, const qm_disk_host *host, uint64_t *version,
     g_autoptr(qm_open_disk) disk = NULL;
     uint8_t block[QM_DISK_BLOCK];
 
-    if (!qm__disk_open(layer, host, false, &disk, error) ||
+    if ((layer->device && layer->path != NULL &&
+         !qm__disk_ping(layer, host, error)) ||
+        !qm__disk_open(layer, host, false, &disk, error) ||
         (disk->readable && !qm__disk_read(disk, 0, block, sizeof block, error)))
         return false;
     if (layer->use != QM_USE_SHARED)
