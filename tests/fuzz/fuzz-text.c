@@ -209,7 +209,7 @@ fuzz_label(const uint8_t *data, size_t size)
 }
 
 void
-fuzz_settings(const uint8_t *data, size_t size)
+fuzz_vm_settings(const uint8_t *data, size_t size)
 {
     g_autofree char *text = fuzz_text(data, size), *xml = NULL, *after = NULL;
     g_auto(GStrv) names = g_strsplit("n1=n2 a=vm", " ", 0);

@@ -22,7 +22,7 @@ void fuzz_events(const uint8_t *data, size_t size);
 void fuzz_history(const uint8_t *data, size_t size);
 void fuzz_image(const uint8_t *data, size_t size);
 void fuzz_iscsi(const uint8_t *data, size_t size);
-void fuzz_settings(const uint8_t *data, size_t size);
+void fuzz_vm_settings(const uint8_t *data, size_t size);
 void fuzz_label(const uint8_t *data, size_t size);
 void fuzz_login(const uint8_t *data, size_t size);
 void fuzz_message(const uint8_t *data, size_t size);

@@ -25,7 +25,7 @@ static const struct {
     {"history", fuzz_history},
     {"image", fuzz_image},
     {"iscsi", fuzz_iscsi},
-    {"settings", fuzz_settings},
+    {"vm-settings", fuzz_vm_settings},
     {"label", fuzz_label},
     {"login", fuzz_login},
     {"message", fuzz_message},
