@@ -131,11 +131,29 @@ step_page_cache() {
     set_driver "cache='none'"
 }
 
+recurring_monitor() {
+    agent "$HOST" vm monitor OCF_RESKEY_CRM_meta_interval=10000
+}
+
+renews() {
+    recurring_monitor && log_count_exceeds "$HOST" 'locked again' "$RENEWALS"
+}
+
+# Errors do not pause such a guest, nor one that has not migrated since protect.
 step_own_policy() {
     set_driver "cache='none' error_policy='report'"
     [[ $(on "$HOST" virsh dumpxml vm | grep -o "r\?error_policy='[a-z]*'") == \
         "error_policy='report'" ]] || die "the user's policy was changed"
+    lab share expire "$HOST"
+    lab_wait_until 20 grep -q DISKERR "$CONSOLE" || die "the guest sees no error"
+    LAB_POLL=3 lab_wait_until 90 renews || die "the locks were not renewed"
+    is_refused disk_is_free || die "the disk is not locked again"
+    set_driver "cache='writeback' error_policy='report'"
+    lab share expire "$HOST"
+    LAB_POLL=3 lab_wait_until 90 is_refused recurring_monitor || die "the loss is not reported"
+    expect_no_renewal
     set_driver "cache='none'"
+    ERRORS=$(grep -c DISKERR "$CONSOLE")
 }
 
 step_unprotect() {
@@ -187,6 +205,7 @@ share_up
 node_daemons_up
 MONITOR_INTERVAL=3600s vm_create vm file -- --memory 96 --fill 4
 vm_start vm
+CONSOLE=$QM_LAB_DIR/console/vm.log ERRORS=0
 # shellcheck disable=SC2046 # a list of words
 [[ $# -gt 0 ]] || set -- owner busy other_writer migration \
     $(with_all echo stop page_cache own_policy unprotect) false_fencing
@@ -194,6 +213,6 @@ for step; do
     say "--- ${step//_/ }"
     begin_step
     "step_$step"
-    is_false grep DISKERR "$QM_LAB_DIR/console/vm.log" || die "the guest saw an I/O error"
+    [[ $(grep -c DISKERR "$CONSOLE") == "$ERRORS" ]] || die "the guest saw an I/O error"
 done
 say "ok"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 1800
+# timeout: 3600
 # all: it boots two emulated hosts
 #
 # n2 loses a real NFS server.  The link returns after its lease has expired, after the guest
@@ -60,10 +60,11 @@ predicts_kerberos() {
 }
 
 nfs_ready
-nfs_vm n2
+nfs_vm n1
 works n1 mkdir -m 700 $MOUNT/vaults
 works n1 quickmig pool add nfs $MOUNT/vaults
-works n2 quickmig protect web
+works n1 quickmig protect web
+works n1 quickmig move web n2 --yes # only then do errors pause it
 predicts_kerberos
 step "the link returns before the failover"
 works n2 quickmig set web reconnect_limit=300

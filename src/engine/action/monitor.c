@@ -252,9 +252,11 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
         g_autoptr(GError) why = NULL;
 
         if (look(e, probe, patient, ret_running, &why)) {
-            if (*ret_running && !probe && qm__sources_are_due(e))
+            if (*ret_running && !probe && qm__sources_are_due(e)) {
                 qm__sources_watch(e);
-            else if (!*ret_running && e->lock != NULL)
+                return qm__files_watch(e, error);
+            }
+            if (!*ret_running && e->lock != NULL)
                 qm__idle_sync(e);
             return true;
         }

@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include <string.h>
 #include "base/fail.h"
 #include "engine/fencing/fencing.h"
 #include "fencing-file.h"
@@ -44,13 +45,19 @@ files_hand_over(qm_engine *e, int64_t deadline, GError **error)
            qm__note_write(qm__engine_uuid(e), ADOPTED, text, error);
 }
 
-void
-qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now)
+static bool
+is_adopted(qm_engine *e)
 {
     g_autofree char *text = qm__note_read(qm__engine_uuid(e), ADOPTED);
 
-    if (text == NULL ||
-        g_ascii_strtoull(text, NULL, 10) != e->record.generation)
+    return text != NULL &&
+           g_ascii_strtoull(text, NULL, 10) == e->record.generation;
+}
+
+void
+qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now)
+{
+    if (!is_adopted(e))
         return;
     g_strfreev(now->deferred);
     now->deferred = qm__remote_disks_deferred(e->params.hypervisor, live,
@@ -150,6 +157,36 @@ qm__files_lost_locks(qm_engine *e)
     return qm__qemu_locks_find_lost(e->vm, &lost, &why)
                ? lost->len > 0
                : why->code == QM_ERROR_BUSY;
+}
+
+/* quickmig's own policy is never in the definition. */
+static bool
+may_run_despite_errors(qm_engine *e)
+{
+    return is_adopted(e) ||
+           (e->xml != NULL && strstr(e->xml, "error_policy") != NULL);
+}
+
+bool
+qm__files_watch(qm_engine *e, GError **error)
+{
+    g_autoptr(GPtrArray) lost = NULL;
+    g_autoptr(GError) why = NULL;
+    qm_remote_disks disks;
+
+    if (e->lock == NULL || e->record.state != QM_STATE_RUNNING ||
+        !may_run_despite_errors(e) ||
+        !qm__qemu_locks_find_lost(e->vm, &lost, NULL) || lost->len == 0 ||
+        !qm__vm_remote_disks(e->vm, qm__engine_call(e, e->t.work), &disks,
+                             NULL))
+        return true;
+    if (disks.cached)
+        return qm__fail(error, QM_ERROR_IO, "VM %s: " CACHE_LOST,
+                        qm_vault_get_info(e->vault)->name);
+    if (!renew(e, lost, qm__engine_call(e, e->t.work), &why))
+        qm__engine_report(e, "disk", "its disk files are not locked: %s",
+                          why->message);
+    return true;
 }
 
 /* An error that persists on a working descriptor, such as an exceeded quota, is

@@ -20,6 +20,10 @@ bool qm__files_lost_locks(qm_engine *e);
  * error.  True: it runs again, or waits for the next monitor. */
 bool qm__files_recover(qm_engine *e);
 
+/* For a monitor of a running guest that errors may not pause: renews lost
+ * locks. IO: it needs a restart instead. */
+bool qm__files_watch(qm_engine *e, GError **error);
+
 /* Adds to @now the disk settings that an adopted QEMU, @live, lacks. */
 void
 qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now);
