@@ -6,9 +6,11 @@
  */
 #include "config.h"
 #include "work-dir.h"
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/fd.h"
 #include "base/share-files.h"
 #include "base/share.h"
 
@@ -35,6 +37,7 @@ qm__work_dir_make(qm_work_dir *work, GError **error)
     g_autofree char *path =
         g_strdup_printf("%s/%s%d.XXXXXX", parent, prefix, (int) getpid());
     g_auto(GStrv) names = NULL;
+    g_auto(qm_fd) dir = -1;
 
     if (work->path != NULL)
         return true;
@@ -43,7 +46,9 @@ qm__work_dir_make(qm_work_dir *work, GError **error)
     for (char **name = names; *name != NULL; name++)
         if (g_str_has_prefix(*name, prefix))
             remove_if_orphaned(parent, *name, *name + strlen(prefix));
-    if (g_mkdtemp(path) == NULL || chmod(path, 0711) != 0)
+    if (g_mkdtemp(path) != NULL)
+        dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (dir < 0 || fchmod(dir, 0711) != 0)
         return qm__fail(error, QM_ERROR_IO,
                         "cannot create a directory in %s: %s", parent,
                         g_strerror(errno));

@@ -168,6 +168,7 @@ qm__storage_snapshot_change(qm_session *s, const qm_snapshot_request *request,
                     actions[request->action].after, NULL);
     g_autoptr(GPtrArray) holders = qm__disks_new();
 
+    g_assert(request->action != QM_SNAPSHOT_LIST);
     if (!qm__session_need_defined_disks(s, error))
         return false;
     qm__session_leave(s);
