@@ -64,7 +64,7 @@ offers "quickmig " vault status history start stop shutdown poweroff \
     reboot move jobs cancel cluster drain \
     verify undrain balance hosts plan pool protect unprotect attach detach resize capacity \
     console edit move-disk release remove set show uri snapshot backup restore clone \
-    doctor discover discard send import events incidents acknowledge notify --help --version
+    doctor discover discard send import events incidents acknowledge notify schedule --help --version
 offers "quickmig sta" status start
 offers "quickmig status --w" --watch --wide
 offers "quickmig cluster " start stop

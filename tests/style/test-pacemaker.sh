@@ -24,7 +24,8 @@ violations() {
         *)
             grep -lE -e "\"(/[a-z/]*/)?($TOOLS)\"" \
                 -e '\[\] = \{"(crm|pcs|sbd)"' -e '#include <(crm/|pacemaker)' \
-                -e 'pacemaker/internal\.h' -e '\<qm__tool_' "$file"
+                -e 'pacemaker/internal\.h' "$file" ||
+                grep -lP '\bqm__tool_(?!image_)' "$file" # those are for qemu-img
             ;;
         esac
     done
@@ -38,8 +39,9 @@ echo '#include "pacemaker/internal.h"' >"$work/src/cli/b.c"
 echo '#include <crm/cib.h>' >"$work/src/cli/c.c"
 echo 'warn("see crm_mon -1rf");' >"$work/src/cli/message.c"
 echo 'qm__spawn(argv);' >"$work/src/pacemaker/d.c"
+echo 'qm__tool_run(argv);' >"$work/src/cli/e.c"
 planted=$(cd "$work" && violations src/*/*.c | xargs)
-[[ $planted == "src/cli/a.c src/cli/b.c src/cli/c.c src/pacemaker/d.c" ]] || {
+[[ $planted == "src/cli/a.c src/cli/b.c src/cli/c.c src/cli/e.c src/pacemaker/d.c" ]] || {
     echo "planted violations; seen: $planted"
     exit 1
 }
