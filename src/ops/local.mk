@@ -41,6 +41,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/backup/schedule.h \
 	src/ops/backup/work-dir.c \
 	src/ops/backup/work-dir.h \
+	src/ops/batch.c \
+	src/ops/batch.h \
 	src/ops/check/attached-disks.c \
 	src/ops/check/attached-disks.h \
 	src/ops/check/definition-check.c \
@@ -251,8 +253,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/status/vm-details.h \
 	src/ops/status/watch.c \
 	src/ops/status/watch.h \
-	src/ops/tally.c \
-	src/ops/tally.h \
 	src/ops/unprotect/release-disks.c \
 	src/ops/unprotect/release-disks.h \
 	src/ops/unprotect/remove.c \

@@ -14,7 +14,7 @@
 #include "domain/edit/rename.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/protect/interrupted.h"
-#include "ops/tally.h"
+#include "ops/batch.h"
 #include "pacemaker/cib.h"
 #include "virt/catalog.h"
 
@@ -25,6 +25,8 @@ typedef struct {
     const qm_restore_all_request *request;
     qm_restore_all_result *result;
     GStrv others; /* what is missing besides secrets */
+    GQueue queue; /* qm_lost_vm */
+    unsigned ended;
 } job;
 
 /* --- the plan ------------------------------------------------------------ */
@@ -218,33 +220,46 @@ create_vm(job *j, qm_lost_vm *vm, GError **error)
            qm__new_vm_create(s, &plan, &vm->backup.firmware, &info, error);
 }
 
+static void
+restore_next(void *state)
+{
+    job *j = state;
+    const qm_op_context *ctx = j->session.ctx;
+    qm_lost_vm *vm = g_queue_pop_head(&j->queue);
+
+    qm__op_progress(ctx, "%s: restoring", vm->name);
+    if (create_vm(j, vm, &vm->error) &&
+        qm__settings_restore(ctx, vm->uuid, vm->resource, vm->settings,
+                             &vm->error))
+        vm->state = QM_LOST_RESTORED;
+    else
+        qm__op_warn(ctx, "%s: %s", vm->name, vm->error->message);
+    j->ended++;
+}
+
+static qm_batch_counts
+count(const void *state)
+{
+    const job *j = state;
+
+    return (qm_batch_counts){.queued = j->queue.length, .ended = j->ended};
+}
+
 static bool
 restore_each(job *j, GError **error)
 {
+    static const qm_batch_ops steps = {.count = count, .prepare = restore_next};
     const qm_op_context *ctx = j->session.ctx;
-    unsigned total = 0, done = 0;
-    qm_tally tally;
 
-    QM_EACH_IN (const qm_lost_vm, vm, j->result->vms)
-        total += is_pending(vm);
-    tally = qm__tally_new(total);
+    QM_EACH_IN (qm_lost_vm, vm, j->result->vms)
+        if (is_pending(vm))
+            g_queue_push_tail(&j->queue, vm);
     qm__op_begin_changes(ctx);
-    QM_EACH_IN (qm_lost_vm, vm, j->result->vms) {
-        if (!is_pending(vm))
-            continue;
-        qm__op_progress(ctx, "%s: restoring", vm->name);
-        if (create_vm(j, vm, &vm->error) &&
-            qm__settings_restore(ctx, vm->uuid, vm->resource, vm->settings,
-                                 &vm->error))
-            vm->state = QM_LOST_RESTORED;
-        else
-            qm__op_warn(ctx, "%s: %s", vm->name, vm->error->message);
-        qm__tally_show(&tally, ctx, ++done);
-        if (qm__op_cancelled(ctx))
-            return qm__fail(error, QM_ERROR_CANCELLED,
-                            "cancelled; repeat the command to continue");
-    }
-    return true;
+    qm__batch_run(ctx, &steps, j);
+    g_queue_clear(&j->queue);
+    return !qm__op_cancelled(ctx) ||
+           qm__fail(error, QM_ERROR_CANCELLED,
+                    "cancelled; repeat the command to continue");
 }
 
 static void

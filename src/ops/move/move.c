@@ -3,15 +3,14 @@
 /*
  * Runs a batch of moves; a single move is a batch of one.  Some guests are
  * pre-copied in parallel, and those that are ready go to Pacemaker as one wave.
- * Pacemaker begins nothing new while actions run, so the next wave waits for
- * that one.  No constraint is left behind, unless a VM would move back without
+ * No constraint is left behind, unless a VM would move back without
  * it.
  */
 #include "config.h"
 #include "engine/state/queue.h"
 #include "move-guard.h"
 #include "move-with-storage.h"
-#include "ops/tally.h"
+#include "ops/batch.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
@@ -31,7 +30,6 @@ typedef struct {
     qm_peer *peer; /* requests to other nodes cannot be made while it is open */
     GArray *reports; /* qm_migration */
     int64_t quiet_until, poll_at, slowness;
-    qm_tally tally;
 } batch;
 
 static unsigned
@@ -125,22 +123,30 @@ fail_commit(qm_mover *v, const GError *why)
     qm__mover_end(v);
 }
 
+static bool
+is_due(const void *state)
+{
+    const batch *b = state;
+
+    QM_EACH_ITEM (const qm_mover, v, b->movers)
+        if (v->stage == QM_STAGE_READY &&
+            qm__passed(v->ready_at +
+                       CLAMP(v->ready_at - v->began, GATHER, 3 * GATHER)))
+            return true;
+    return count(b, QM_STAGE_PRECOPY) == 0;
+}
+
 static void
-commit_if_due(batch *b)
+commit(void *state)
 {
     g_autoptr(GPtrArray) wave = g_ptr_array_new();
-    int64_t began = qm__now();
-    bool due = count(b, QM_STAGE_PRECOPY) == 0;
     g_autoptr(GError) why = NULL;
+    int64_t began = qm__now();
+    batch *b = state;
 
     QM_EACH_ITEM (qm_mover, v, b->movers)
-        if (v->stage == QM_STAGE_READY) {
+        if (v->stage == QM_STAGE_READY)
             g_ptr_array_add(wave, v);
-            due |= qm__passed(v->ready_at + CLAMP(v->ready_at - v->began,
-                                                  GATHER, 3 * GATHER));
-        }
-    if (!due || wave->len == 0 || count(b, QM_STAGE_FOLLOWED) > 0)
-        return;
     (void) qm__wave_commit(&b->waves, wave, &why); /* that is the result */
     QM_EACH_IN (qm_mover, v, wave) {
         v->stage = QM_STAGE_FOLLOWED;
@@ -218,40 +224,58 @@ poll_if_due(batch *b)
     b->poll_at = qm__deadline_in(POLL_EVERY + b->slowness);
 }
 
-static bool
-has_work(const batch *b)
-{
-    QM_EACH_ITEM (const qm_mover, v, b->movers)
-        if (is_active(v))
-            return true;
-    return count(b, QM_STAGE_QUEUED) > 0 && !qm__op_cancelled(b->ctx);
-}
-
-static void
-migrate_all(batch *b)
-{
-    while (has_work(b)) {
-        commit_if_due(b);
-        if (b->peer != NULL)
-            receive(b);
-        begin_more(b);
-        poll_if_due(b);
-        qm__tally_show(&b->tally, b->ctx, count(b, QM_STAGE_ENDED));
-    }
-    g_clear_pointer(&b->peer, qm__peer_close);
-}
-
 /* --- the batch ----------------------------------------------------------- */
 
+/* It makes requests to other nodes, so it goes last and alone. */
 static void
 move_blind(batch *b, qm_mover *v)
 {
+    g_clear_pointer(&b->peer, qm__peer_close);
     if (qm__move_admit(v, false, &v->error) &&
         v->result->outcome != QM_MOVE_UNNEEDED)
         (void) qm__move_with_storage(&b->waves, v, &v->error);
     qm__mover_end(v);
-    qm__tally_show(&b->tally, b->ctx, count(b, QM_STAGE_ENDED));
 }
+
+static void
+prepare(void *state)
+{
+    batch *b = state;
+
+    if (count(b, QM_STAGE_BLIND) + count(b, QM_STAGE_ENDED) == b->movers->len)
+        QM_EACH_ITEM (qm_mover, v, b->movers)
+            if (v->stage == QM_STAGE_BLIND) {
+                move_blind(b, v);
+                return;
+            }
+    if (b->peer != NULL)
+        receive(b);
+    begin_more(b);
+}
+
+static void
+watch(void *state)
+{
+    prepare(state);
+    poll_if_due(state);
+}
+
+static qm_batch_counts
+count_all(const void *b)
+{
+    return (qm_batch_counts){.queued = count(b, QM_STAGE_QUEUED) +
+                                       count(b, QM_STAGE_BLIND),
+                             .preparing = count(b, QM_STAGE_PRECOPY),
+                             .ready = count(b, QM_STAGE_READY),
+                             .committed = count(b, QM_STAGE_FOLLOWED),
+                             .ended = count(b, QM_STAGE_ENDED)};
+}
+
+static const qm_batch_ops steps = {.count = count_all,
+                                   .prepare = prepare,
+                                   .is_due = is_due,
+                                   .commit = commit,
+                                   .watch = watch};
 
 static void
 find_all(batch *b, qm_cluster **cluster)
@@ -275,10 +299,9 @@ run(batch *b)
     bool failed = false, draining = true;
 
     find_all(b, &cluster);
-    migrate_all(b);
+    qm__batch_run(b->ctx, &steps, b);
+    g_clear_pointer(&b->peer, qm__peer_close);
     QM_EACH_ITEM (qm_mover, v, b->movers) {
-        if (v->stage == QM_STAGE_BLIND && !qm__op_cancelled(b->ctx))
-            move_blind(b, v);
         failed |= v->result->outcome == QM_MOVE_NOT_ARRIVED;
         draining &= v->request->draining;
     }
@@ -297,8 +320,7 @@ qm__op_move_all(const qm_op_context *ctx, GArray *moves, unsigned parallel)
                .parallel = parallel > 0 ? parallel : QM_TURNS,
                .movers = movers,
                .waves = {.ctx = ctx, .movers = movers},
-               .reports = reports,
-               .tally = qm__tally_new(moves->len)};
+               .reports = reports};
 
     QM_EACH_ITEM (qm_move, m, moves) {
         const qm_mover v = {.ctx = ctx,

@@ -15,7 +15,7 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/rest.h"
 #include "pacemaker/stop-all.h"
-#include "ops/tally.h"
+#include "ops/batch.h"
 
 #define POLL_MS 1000
 
@@ -25,6 +25,10 @@ typedef struct {
     qm_snapshot before, now;
     int64_t deadline;
     int64_t renew_at; /* a stop with a time must outlast the saves */
+    qm_batch_counts counts;
+    char *reported; /* the resources that were left */
+    bool was_idle;
+    GError *error;
 } run;
 
 static bool
@@ -53,6 +57,7 @@ list_left(const run *r)
     return g_string_free(list, list->len == 0);
 }
 
+/* At least one, which stands for the other resources. */
 static unsigned
 count_vms_left(const run *r, const qm_snapshot *s)
 {
@@ -60,7 +65,7 @@ count_vms_left(const run *r, const qm_snapshot *s)
 
     QM_EACH (rsc, s->monitor->resources)
         left += rsc->vm && is_left(r, rsc);
-    return left;
+    return MAX(left, 1);
 }
 
 static bool
@@ -93,45 +98,87 @@ poll_cluster(run *r, bool *ret_idle, GError **error)
 }
 
 static bool
-await_all(run *r, GError **error)
+may_wait(const run *r, const char *left, bool idle, GError **error)
 {
-    g_autofree char *reported = NULL;
-    bool stop = r->request->stop, idle, was_idle = false;
-    qm_tally tally = qm__tally_new(count_vms_left(r, &r->before));
+    g_autoptr(qm_blocker) b =
+        qm__blocker_of_cluster(r->now.cib, r->now.monitor);
+    bool stop = r->request->stop;
 
-    while (poll_cluster(r, &idle, error)) {
-        g_autofree char *left = list_left(r);
-        g_autoptr(qm_blocker) b =
-            qm__blocker_of_cluster(r->now.cib, r->now.monitor);
+    if (!stop && b != NULL && !qm__blocker_is_transient(b))
+        return qm__refuse(error, "the VMs cannot start yet: %s. Fix: %s",
+                          b->text, b->fix);
+    if (idle && r->was_idle && r->now.monitor->dc)
+        return qm__refuse(error, "not %s: %s; see quickmig status",
+                          stop ? "stopped" : "started", left);
+    if (qm__op_cancelled(r->ctx) || qm__passed(r->deadline))
+        return qm__fail(error,
+                        qm__passed(r->deadline) ? QM_ERROR_TIMEOUT
+                                                : QM_ERROR_CANCELLED,
+                        "no longer waiting for %s; Pacemaker continues", left);
+    return true;
+}
 
-        if (left == NULL)
-            return true;
-        if (!stop && b != NULL && !qm__blocker_is_transient(b))
-            return qm__refuse(error, "the VMs cannot start yet: %s. Fix: %s",
-                              b->text, b->fix);
-        if (idle && was_idle && r->now.monitor->dc)
-            return qm__refuse(error, "not %s: %s; see quickmig status",
-                              stop ? "stopped" : "started", left);
-        if (qm__op_cancelled(r->ctx) || qm__passed(r->deadline))
-            return qm__fail(
-                error,
-                qm__passed(r->deadline) ? QM_ERROR_TIMEOUT : QM_ERROR_CANCELLED,
-                "no longer waiting for %s; Pacemaker continues", left);
-        if (!qm__same(left, reported))
-            qm__op_progress(r->ctx, "%s %s", stop ? "stopping" : "starting",
-                            left);
-        g_free(reported);
-        reported = g_steal_pointer(&left);
-        qm__tally_show(&tally, r->ctx,
-                       tally.total -
-                           MIN(count_vms_left(r, &r->now), tally.total));
-        was_idle = idle;
-        if (idle)
-            (void) poll(NULL, 0, POLL_MS); /* a sleep: no descriptors */
-        else
-            qm__cluster_await_news(r->deadline);
+static void
+set_left(run *r, unsigned left)
+{
+    unsigned total = count_vms_left(r, &r->before);
+
+    r->counts =
+        (qm_batch_counts){.committed = left, .ended = total - MIN(left, total)};
+}
+
+static void
+commit(void *state)
+{
+    run *r = state;
+
+    set_left(r, apply(r, &r->error) ? r->counts.ready : 0);
+}
+
+static void
+watch(void *state)
+{
+    g_autofree char *left = NULL;
+    run *r = state;
+    bool idle = false;
+
+    if (r->was_idle)
+        (void) poll(NULL, 0, POLL_MS); /* a sleep: no descriptors */
+    else if (r->reported != NULL)
+        qm__cluster_await_news(r->deadline);
+    if (poll_cluster(r, &idle, &r->error))
+        left = list_left(r);
+    if (left == NULL || !may_wait(r, left, idle, &r->error)) {
+        set_left(r, 0);
+        return;
     }
-    return false;
+    if (!qm__same(left, r->reported))
+        qm__op_progress(r->ctx, "%s %s",
+                        r->request->stop ? "stopping" : "starting", left);
+    g_free(r->reported);
+    r->reported = g_steal_pointer(&left);
+    r->was_idle = idle;
+    set_left(r, count_vms_left(r, &r->now));
+}
+
+static qm_batch_counts
+count(const void *state)
+{
+    return ((const run *) state)->counts;
+}
+
+/* All VMs are one wave. */
+static bool
+switch_all(run *r, GError **error)
+{
+    static const qm_batch_ops steps = {
+        .count = count, .commit = commit, .watch = watch};
+
+    qm__op_begin_changes(r->ctx);
+    r->counts.ready = count_vms_left(r, &r->before);
+    qm__batch_run(r->ctx, &steps, r);
+    g_free(r->reported);
+    return r->error == NULL || qm__propagate(error, &r->error);
 }
 
 static bool
@@ -159,8 +206,7 @@ begin(run *r, GError **error)
         memory += rsc->vm ? qm__cib_vm_memory(r->before.cib, rsc->id) : 0;
     r->deadline =
         qm__deadline_in(qm__move_time(r->ctx->move_timeout, memory, 0) * QM_S);
-    qm__op_begin_changes(r->ctx);
-    return apply(r, error);
+    return true;
 }
 
 static void
@@ -212,7 +258,7 @@ qm__op_cluster_power(const qm_op_context *ctx,
     g_autoptr(GPtrArray) reports = NULL;
     run r = {.ctx = ctx, .request = request};
     /* The time counts from the end of the last save. */
-    bool ok = begin(&r, error) && await_all(&r, error) &&
+    bool ok = begin(&r, error) && switch_all(&r, error) &&
               (request->hold_s == 0 || apply(&r, error)) &&
               qm__vm_reports_all(ctx, &reports, error);
 

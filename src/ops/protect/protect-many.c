@@ -11,7 +11,7 @@
 #include "engine/local.h"
 #include "pacemaker/cib.h"
 #include "protect-many.h"
-#include "ops/tally.h"
+#include "ops/batch.h"
 #include "virt/vm-define.h"
 
 #define WAVE_VMS  32
@@ -27,7 +27,12 @@ typedef struct {
 
 typedef struct {
     const qm_op_context *ctx;
+    const GArray *requests; /* qm_protect_request */
+    unsigned next;          /* the first one that is queued */
+    bool deferred;          /* it does not fit into this wave */
+    GPtrArray *items;
     GPtrArray *wave; /* member */
+    bool committed;
     qm_newcomers newcomers;
     qm_read_cache *cache; /* NULL: the wave has not begun */
     int64_t until;
@@ -79,15 +84,6 @@ end_member(gpointer data)
 }
 
 static void
-end_wave(batch *b)
-{
-    g_clear_pointer(&b->cache, qm__read_cache_end);
-    qm__protect_commit(b->wave);
-    g_ptr_array_set_size(b->newcomers.resources, 0);
-    g_ptr_array_set_size(b->wave, 0);
-}
-
-static void
 plan(batch *b, member *m)
 {
     if (b->cache == NULL) {
@@ -113,20 +109,26 @@ needs_new_wave(const batch *b, const qm_protect_result *p)
 }
 
 static void
-add_member(batch *b, member *m)
+prepare(void *state)
 {
+    member *m = g_new0(member, 1);
     qm_protect_result *p = &m->state;
+    batch *b = state;
 
-    if (!m->request.dry_run) {
+    m->request = g_array_index(b->requests, qm_protect_request, b->next);
+    if (!m->request.dry_run && !b->deferred) {
         qm__op_begin_changes(b->ctx);
         qm__op_progress(b->ctx, "Protecting %s", m->request.vm);
     }
     plan(b, m);
-    if (needs_new_wave(b, p)) {
+    b->deferred = needs_new_wave(b, p);
+    if (b->deferred) {
         qm__protect_result_clear(p);
-        end_wave(b);
-        plan(b, m);
+        g_free(m);
+        return;
     }
+    b->next++;
+    m->item = add_item(b->items, m->request.vm, QM_OUTCOME_PROTECTED, NULL);
     qm__protect_prepare(p);
     g_ptr_array_add(b->wave, m);
     if (p->staged && p->error == NULL) {
@@ -135,34 +137,69 @@ add_member(batch *b, member *m)
                                     .params = qm__config_params(NULL)};
         g_ptr_array_add(b->newcomers.resources, &m->resource);
     }
-    if (b->wave->len == WAVE_VMS || qm__passed(b->until))
-        end_wave(b);
+}
+
+static bool
+is_due(const void *state)
+{
+    const batch *b = state;
+
+    return b->deferred || b->wave->len == WAVE_VMS || qm__passed(b->until);
+}
+
+static void
+commit(void *state)
+{
+    batch *b = state;
+
+    g_clear_pointer(&b->cache, qm__read_cache_end);
+    qm__protect_commit(b->wave);
+    b->committed = true;
+}
+
+static void
+watch(void *state)
+{
+    batch *b = state;
+
+    qm__protect_watch(b->wave);
+    g_ptr_array_set_size(b->newcomers.resources, 0);
+    g_ptr_array_set_size(b->wave, 0);
+    b->committed = false;
+}
+
+static qm_batch_counts
+count(const void *state)
+{
+    const batch *b = state;
+
+    return (qm_batch_counts){.queued = b->requests->len - b->next,
+                             .ready = b->committed ? 0 : b->wave->len,
+                             .committed = b->committed ? b->wave->len : 0,
+                             .ended = b->next - b->wave->len};
 }
 
 /* @requests: qm_protect_request.  An interrupt still completes the wave. */
 static void
 protect_each(const qm_op_context *ctx, const GArray *requests, GPtrArray *items)
 {
+    static const qm_batch_ops steps = {.count = count,
+                                       .prepare = prepare,
+                                       .is_due = is_due,
+                                       .commit = commit,
+                                       .watch = watch};
     g_autoptr(GPtrArray) wave = g_ptr_array_new_with_free_func(end_member);
     g_autoptr(GPtrArray) resources = g_ptr_array_new();
-    batch b = {.ctx = ctx, .wave = wave, .newcomers.resources = resources};
-    qm_tally tally = qm__tally_new(requests->len);
-    unsigned done = 0;
+    batch b = {.ctx = ctx,
+               .requests = requests,
+               .items = items,
+               .wave = wave,
+               .newcomers.resources = resources};
 
-    QM_EACH_ITEM (const qm_protect_request, request, requests) {
-        member *m;
-
-        if (qm__op_cancelled(ctx)) {
-            add_item(items, request->vm, QM_OUTCOME_FAILED, "interrupted");
-            continue;
-        }
-        m = g_new0(member, 1);
-        m->request = *request;
-        m->item = add_item(items, request->vm, QM_OUTCOME_PROTECTED, NULL);
-        add_member(&b, m);
-        qm__tally_show(&tally, ctx, ++done);
-    }
-    end_wave(&b);
+    qm__batch_run(ctx, &steps, &b);
+    for (guint i = b.next; i < requests->len; i++)
+        add_item(items, g_array_index(requests, qm_protect_request, i).vm,
+                 QM_OUTCOME_FAILED, "interrupted");
 }
 
 static bool

@@ -49,8 +49,8 @@ create_together(const GPtrArray *staged)
 }
 
 /* If the update is rejected, the next ones show which VM is the cause. */
-static void
-create(const GPtrArray *wave)
+void
+qm__protect_commit(const GPtrArray *wave)
 {
     g_autoptr(GPtrArray) staged = list_staged(wave);
     bool created = staged->len > 1 && create_together(staged);
@@ -155,9 +155,8 @@ await_starts(const GPtrArray *wave)
 }
 
 void
-qm__protect_commit(const GPtrArray *wave)
+qm__protect_watch(const GPtrArray *wave)
 {
-    create(wave);
     await_probes(wave);
     start_managing(wave);
     QM_EACH_IN (protection, p, wave) {

@@ -295,5 +295,6 @@ qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
     qm__protect_plan(ctx, request, ret);
     qm__protect_prepare(ret);
     qm__protect_commit(wave);
+    qm__protect_watch(wave);
     return ret->error == NULL || qm__propagate(error, &ret->error);
 }

@@ -88,6 +88,7 @@ void qm__protect_plan(const qm_op_context *ctx,
                       const qm_protect_request *request, qm_protect_result *p);
 void qm__protect_prepare(qm_protect_result *p);
 void qm__protect_commit(const GPtrArray *wave);
+void qm__protect_watch(const GPtrArray *wave);
 
 /* protect-migration.c: adds to @p->plan. */
 bool qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
