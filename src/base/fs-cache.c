@@ -27,9 +27,9 @@ revalidate_at(qm_share *s, int dir, const char *name)
 }
 
 void
-qm__fs_revalidate_dir(qm_share *s, int dir)
+qm__fs_revalidate_fd(qm_share *s, int fd)
 {
-    revalidate_at(s, dir, "");
+    revalidate_at(s, fd, "");
 }
 
 void

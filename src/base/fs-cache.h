@@ -10,8 +10,9 @@
  */
 #include "share.h"
 
-/* Later lookups in this open directory see other hosts' changes so far. */
-void qm__fs_revalidate_dir(qm_share *s, int dir);
+/* This file's size, or later lookups in this directory, show other hosts'
+ * changes so far. */
+void qm__fs_revalidate_fd(qm_share *s, int fd);
 /* The same for every component of @path, and for the last one's attributes.
  * Needs no permission to read the file. */
 void qm__fs_revalidate(qm_share *s, const char *path);

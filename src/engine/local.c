@@ -18,8 +18,9 @@
 #include "base/runtime.h"
 #include "base/key-file.h"
 
-#define GROUP "vm"
-#define CLAIM "failure-reported"
+#define GROUP   "vm"
+#define ADDRESS "address" /* of the last note written for this VM */
+#define CLAIM   "failure-reported"
 
 static const qm_key keys[] = {
     QM_KEY("uuid", qm_local, uuid, .required = true),
@@ -76,6 +77,7 @@ qm__local_write(const char *url, const qm_local *local, GError **error)
 
     (void) unlink(claim);       /* usually there is none */
     (void) unlink(handed_back); /* likewise */
+    (void) qm__note_write(local->uuid, ADDRESS, url, NULL); /* only an index */
     g_key_file_set_string(file, GROUP, "vault", url);
     qm__keys_put(file, GROUP, keys, local);
     return qm__store_key_file(path, file, error);
@@ -145,27 +147,40 @@ qm__local_find(const char *resource, char **ret_url, GError **error)
     return true;
 }
 
+static bool
+read_if_of_vm(const char *url, const uint8_t *uuid, qm_local *ret_local)
+{
+    qm_local local = {0};
+
+    if (url == NULL || !qm__local_read(url, &local, NULL))
+        return false;
+    if (memcmp(local.uuid, uuid, QM_UUID_LEN) != 0) {
+        qm__local_clear(&local);
+        return false;
+    }
+    *ret_local = local;
+    return true;
+}
+
+/* quickmigd asks for each of its VMs every two seconds, hence the index.  Older
+ * releases do not write it. */
 bool
 qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), "local", NULL);
+    g_autofree char *last = qm__note_read(uuid, ADDRESS);
 
+    if (read_if_of_vm(last, uuid, ret_local))
+        return true;
     QM_EACH_FILE (name, path) {
         g_autoptr(GKeyFile) file = g_key_file_new();
         g_autofree char *note = g_build_filename(path, name, NULL);
         g_autofree char *url = NULL;
-        qm_local local = {0};
 
-        if (!g_key_file_load_from_file(file, note, G_KEY_FILE_NONE, NULL))
-            continue;
-        url = g_key_file_get_string(file, GROUP, "vault", NULL);
-        if (url == NULL || !qm__local_read(url, &local, NULL))
-            continue;
-        if (memcmp(local.uuid, uuid, QM_UUID_LEN) == 0) {
-            *ret_local = local;
+        if (g_key_file_load_from_file(file, note, G_KEY_FILE_NONE, NULL))
+            url = g_key_file_get_string(file, GROUP, "vault", NULL);
+        if (read_if_of_vm(url, uuid, ret_local))
             return true;
-        }
-        qm__local_clear(&local);
     }
     return false;
 }

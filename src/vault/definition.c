@@ -221,16 +221,24 @@ directory(void)
     return g_build_filename(qm__state_dir(), "definitions", NULL);
 }
 
+static char *
+suffix_of(const char *address)
+{
+    g_autofree char *hash =
+        g_compute_checksum_for_string(G_CHECKSUM_SHA256, address, -1);
+
+    return g_strdup_printf("-%.16s", hash);
+}
+
 /* Neither another VM at this address nor a second vault of this VM replaces
  * it. */
 static char *
 path_of(const qm_definition *d)
 {
     g_autofree char *dir = directory();
-    g_autofree char *hash =
-        g_compute_checksum_for_string(G_CHECKSUM_SHA256, d->vault, -1);
+    g_autofree char *suffix = suffix_of(d->vault);
 
-    return g_strdup_printf("%s/%s-%.16s", dir, QM_UUID_TEXT(d->uuid), hash);
+    return g_strdup_printf("%s/%s%s", dir, QM_UUID_TEXT(d->uuid), suffix);
 }
 
 /* NULL: missing or damaged. */
@@ -279,8 +287,8 @@ latest_first(gconstpointer a, gconstpointer b)
     return (x->checked_s < y->checked_s) - (x->checked_s > y->checked_s);
 }
 
-GPtrArray *
-qm__definitions(void)
+static GPtrArray *
+load_all(const char *suffix)
 {
     GPtrArray *all =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__definition_free);
@@ -289,7 +297,10 @@ qm__definitions(void)
     QM_EACH_FILE (name, dir) {
         g_autofree char *path = g_build_filename(dir, name, NULL);
         /* With a dot: the temporary file of a write. */
-        qm_definition *d = strchr(name, '.') == NULL ? load(path) : NULL;
+        qm_definition *d =
+            strchr(name, '.') == NULL && g_str_has_suffix(name, suffix)
+                ? load(path)
+                : NULL;
 
         if (d != NULL)
             g_ptr_array_add(all, d);
@@ -298,24 +309,38 @@ qm__definitions(void)
     return all;
 }
 
+GPtrArray *
+qm__definitions(void)
+{
+    return load_all("");
+}
+
+/* The latest one.  @resource NULL: of any. */
+static qm_definition *
+find(const char *suffix, const char *resource)
+{
+    g_autoptr(GPtrArray) all = load_all(suffix);
+
+    for (guint i = 0; i < all->len; i++)
+        if (resource == NULL ||
+            g_strcmp0(((qm_definition *) all->pdata[i])->resource, resource) ==
+                0)
+            return g_ptr_array_steal_index(all, i);
+    return NULL;
+}
+
+/* Every monitor calls this, so it must not read the copies of other VMs. */
 qm_definition *
 qm__definition_find(const char *vault, const char *resource)
 {
-    g_autoptr(GPtrArray) all = qm__definitions();
     g_autofree char *address = plain_address(vault);
-    guint best = 0, best_score = 0;
+    g_autofree char *suffix = suffix_of(address);
+    qm_definition *d = find(suffix, resource);
 
-    for (guint i = 0; i < all->len; i++) {
-        const qm_definition *d = all->pdata[i];
-        guint score = 2u * (g_strcmp0(d->resource, resource) == 0) +
-                      (strcmp(d->vault, address) == 0);
-
-        if (score > best_score) {
-            best = i;
-            best_score = score;
-        }
-    }
-    return best_score > 0 ? g_ptr_array_steal_index(all, best) : NULL;
+    if (d != NULL || resource == NULL)
+        return d;
+    d = find("", resource);
+    return d != NULL ? d : find(suffix, NULL);
 }
 
 void

@@ -379,6 +379,16 @@ check_PROGRAMS += tests/unit/vault_dir_image_test
 TESTS += tests/unit/vault_dir_image_test
 tests_unit_vault_dir_image_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/vault_dir_cache_test
+TESTS += tests/unit/vault_dir_cache_test
+tests_unit_vault_dir_cache_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_vault_dir_cache_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__share_pread -Wl,--wrap=qm__fs_revalidate_fd
+
+check_PROGRAMS += tests/unit/definition_find_test
+TESTS += tests/unit/definition_find_test
+tests_unit_definition_find_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/gate_nbd_proto_test
 TESTS += tests/unit/gate_nbd_proto_test
 tests_unit_gate_nbd_proto_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/src/gate

@@ -60,22 +60,29 @@ qm__dir_open_file(const qm_dir *dir, const char *name, int flags)
     return fd;
 }
 
+/* FUSE ends even a direct read at the size that it has cached.  A migration's
+ * destination would wait for that to expire, with the guest paused. */
 bool
-qm__dir_read_at(qm_share *io, int fd, const char *name, off_t offset, void *buf,
-                size_t length, GError **error)
+qm__dir_read_at(const qm_dir *dir, int fd, const char *name, off_t offset,
+                void *buf, size_t length, GError **error)
 {
+    bool size_is_current = !dir->remote || dir->nfs;
     size_t have = 0;
 
     while (have < length) {
-        ssize_t n = qm__share_pread(io, fd, (char *) buf + have, length - have,
-                                    offset + (off_t) have);
+        ssize_t n = qm__share_pread(dir->io, fd, (char *) buf + have,
+                                    length - have, offset + (off_t) have);
 
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return qm__share_failed(io, "reading", name, error);
-        if (n == 0)
+            return qm__share_failed(dir->io, "reading", name, error);
+        if (n == 0 && size_is_current)
             break;
+        if (n == 0) {
+            qm__fs_revalidate_fd(dir->io, fd);
+            size_is_current = true;
+        }
         have += (size_t) n;
     }
     memset((char *) buf + have, 0, length - have);

@@ -114,7 +114,7 @@ find_file(image_file *f, lane *l, GError **error)
         return qm__share_failed(l->dir.io, "opening", l->dir.path, error);
     if (l->fd >= 0)
         return true;
-    qm__fs_revalidate_dir(l->dir.io, l->dir.fd);
+    qm__fs_revalidate_fd(l->dir.io, l->dir.fd);
     l->fd = qm__dir_open_file(&l->dir, f->name, f->flags);
     if (l->fd < 0 && (errno != ENOENT || (f->flags & O_RDWR) != 0))
         return qm__share_failed(l->dir.io, "opening", f->name, error);
@@ -131,7 +131,7 @@ static bool
 run_read(image_file *f, lane *l, const request *r, GError **error)
 {
     if (find_file(f, l, error))
-        return qm__dir_read_at(l->dir.io, l->fd, f->name, r->offset,
+        return qm__dir_read_at(&l->dir, l->fd, f->name, r->offset,
                                r->iov->iov_base, r->iov->iov_len, error);
     memset(r->iov->iov_base, 0, r->iov->iov_len);
     return *error == NULL;

@@ -174,7 +174,7 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
 
     area_file(area, copy, name, sizeof name);
     if (b->dir.remote && !b->locked)
-        qm__fs_revalidate_dir(b->dir.io, b->dir.fd);
+        qm__fs_revalidate_fd(b->dir.io, b->dir.fd);
     fd = held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_RDONLY);
     if (fd < 0 && errno == ENOENT) {
         memset(buf, 0, length);
@@ -182,7 +182,7 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
     }
     if (fd < 0)
         return qm__share_failed(b->dir.io, "opening", name, error);
-    ok = qm__dir_read_at(b->dir.io, fd, name, area_offset(area, copy), buf,
+    ok = qm__dir_read_at(&b->dir, fd, name, area_offset(area, copy), buf,
                          length, error);
     if (fd != held)
         (void) qm__share_close(b->dir.io, fd); /* only read */
@@ -364,7 +364,7 @@ dir_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
         return verify_lock(b, error) && check(opaque, error);
     b->locked = open_lock(b, error) && take_lock(b, b->lock, deadline, error);
     if (b->locked) {
-        qm__fs_revalidate_dir(b->dir.io, b->dir.fd);
+        qm__fs_revalidate_fd(b->dir.io, b->dir.fd);
         if (hold_files(b, error) && check(opaque, error))
             return true;
     }

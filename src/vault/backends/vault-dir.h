@@ -24,7 +24,7 @@ void qm__dir_close(qm_dir *dir);
 /* openat(), with O_DIRECT only where the file system accepts it. */
 int qm__dir_open_file(const qm_dir *dir, const char *name, int flags);
 /* What is past the file's end reads as zeros. */
-bool qm__dir_read_at(qm_share *io, int fd, const char *name, off_t offset,
+bool qm__dir_read_at(const qm_dir *dir, int fd, const char *name, off_t offset,
                      void *buf, size_t length, GError **error);
 bool qm__dir_write_at(qm_share *io, int fd, const char *name, off_t offset,
                       const void *buf, size_t length, GError **error);
