@@ -16,7 +16,7 @@ from report import ratio, table
 
 IDLE = 30                       # seconds: the longest period of any check
 REAL = ("--memory", "96", "--fill", "8", "--dirty", "0", "--tick", "200",
-        "--verify", "600", "--live-safe")
+        "--verify", "1", "--live-safe")
 DOMAIN = """<domain type='qemu'
 xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
 <name>{vm}</name>
