@@ -6,7 +6,7 @@
 /* The memory that all processes share with simulator/kernel.py. */
 #include <stdint.h>
 
-#define SIM_TIMERS 256
+#define SIM_TIMERS 512
 
 typedef struct {
     _Atomic int64_t now;            /* monotonic, µs */

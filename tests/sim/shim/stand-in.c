@@ -5,6 +5,8 @@
  * the node's init, a QEMU, or one of Pacemaker's tools.
  */
 #include "config.h"
+#include <stdint.h>
+#include <sys/param.h>
 #include <sys/mman.h>
 #include <err.h>
 #include <errno.h>
@@ -85,17 +87,18 @@ be_qemu(char **argv)
 }
 
 static void
-copy(int from, int to)
+copy(int from, int to, size_t most)
 {
     static char data[65536];
 
-    for (ssize_t n; (n = read(from, data, sizeof data)) > 0;)
+    for (ssize_t n; (n = read(from, data, MIN(most, sizeof data))) > 0;
+         most -= (size_t) n)
         if (write(to, data, (size_t) n) != n)
             err(1, "write");
 }
 
 /* A large CIB does not fit into a message, so the simulator opens this file for
- * input and output. */
+ * input, and then writes the errors and the output into it. */
 static int
 be_tool(int argc, char **argv)
 {
@@ -104,13 +107,15 @@ be_tool(int argc, char **argv)
                                program_invocation_short_name};
     char **r;
 
-    copy(STDIN_FILENO, file);
+    copy(STDIN_FILENO, file, SIZE_MAX);
     for (int i = 1; i < argc && i < 60; i++)
         request[i + 2] = argv[i];
     r = sim_call(request);
     (void) fputs(r[1] ?: "", stderr);
-    if (r[1] != NULL && r[2] != NULL && lseek(file, 0, SEEK_SET) == 0)
-        copy(file, STDOUT_FILENO);
+    if (r[1] != NULL && r[2] != NULL && lseek(file, 0, SEEK_SET) == 0) {
+        copy(file, STDERR_FILENO, strtoul(r[2], NULL, 10));
+        copy(file, STDOUT_FILENO, SIZE_MAX);
+    }
     return atoi(r[0]);
 }
 

@@ -124,7 +124,7 @@ DEFINE(int, virConnectListAllNetworks,
        (virConnectPtr c, virNetworkPtr **ret, unsigned flags),
        (*ret = NULL, sim_as_int(ON_HOST(c))))
 DEFINE(int, virNodeGetInfo, (virConnectPtr c, virNodeInfoPtr ret),
-       (*ret = (virNodeInfo){.memory = 8 << 20, .cpus = 4},
+       (*ret = (virNodeInfo){.memory = 64 << 20, .cpus = 4},
         sim_as_int(ON_HOST(c))))
 DEFINE(unsigned long long, virNodeGetFreeMemory, (virConnectPtr c), 6ULL << 30)
 DEFINE(virSecretPtr, virSecretLookupByUUID,

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include "wire.h"
 
-#define FIELDS_MAX 64
+#define FIELDS_MAX 512 /* two for each domain of a host */
 
 const char *
 sim_format(char *buffer, long long number)

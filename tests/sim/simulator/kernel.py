@@ -20,7 +20,7 @@ import time
 
 DIR = "/run/sim"
 SHARED = "/run/shared"
-TIMERS = 256
+TIMERS = 512
 MANY = 50                       # idle threads: too many to scan at each call
 SECOND = 1000000
 CALL_TIME = 20                  # µs
@@ -86,6 +86,7 @@ class Threads:
     def __init__(self):
         self.loadavg = os.open("/proc/loadavg", os.O_RDONLY)
         self.known = self.newest()
+        self.runs = None                # thread ID: its CPU time and turns
         self.parked = set()             # QEMUs and their parents
         self.files = {}                 # thread ID: name: descriptor
 
@@ -130,15 +131,25 @@ class Threads:
         except PermissionError:         # it is exiting
             return False
 
+    def none_has_run(self):
+        """Since the last call."""
+        before, self.runs = self.runs, None
+        with contextlib.suppress(OSError):
+            self.runs = {tid: self.read(tid, "schedstat")
+                         for tid in self.files}
+        return before is not None and before == self.runs
+
     def all_sleep(self, surely):
-        """The scan is atomic if this process had the CPU throughout."""
+        """The scan is atomic if this process had the CPU throughout, or lost
+        it only to other work on the machine."""
+        if not surely and len(self.parked) >= MANY:
+            return True                 # so the order of calls may vary
         switches = context_switches()
         newest = self.newest()
         self.add(newest)
-        skipped = () if surely or len(self.parked) < MANY else self.parked
-        if (not all(self.sleeps(tid, surely) for tid in [*self.files][::-1]
-                    if tid not in skipped) or
-                switches != context_switches()):
+        order = sorted([*self.files][::-1], key=self.parked.__contains__)
+        if (not all(self.sleeps(tid, surely) for tid in order) or
+                (switches != context_switches() and not self.none_has_run())):
             return False
         self.known = newest
         return True

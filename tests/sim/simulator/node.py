@@ -124,8 +124,8 @@ class Node:
             os.makedirs(self.directory / name, exist_ok=True)
         self.set_start_time(1)
         self.set_proc("sys/kernel/random/boot_id", self.name)
-        self.set_proc("meminfo", "MemTotal: 8388608 kB\nMemFree: 6291456 kB\n"
-                      "MemAvailable: 6291456 kB\n")
+        self.set_proc("meminfo", "MemTotal: 67108864 kB\n"
+                      "MemFree: 50331648 kB\nMemAvailable: 50331648 kB\n")
         self.set_proc("self/mountinfo",
                       f"2 1 0:2 / {SHARED} rw - nfs4 server:/vms rw\n")
         self.set_proc("self/mountstats", "")

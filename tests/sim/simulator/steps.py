@@ -54,15 +54,6 @@ def constraints(name):
         "kind='Mandatory' symmetrical='false'/>")
 
 
-def daemon_sizes():
-    """The private memory of each of quickmigd's processes."""
-    for process in Path("/proc").glob("[0-9]*"):
-        if re.match(r"[^\0]*quickmig(d|-reporter)\0",
-                    (process / "cmdline").read_text()):
-            yield int(re.search(r"RssAnon:\s*(\d+)",
-                                (process / "status").read_text())[1])
-
-
 def unordered_between_vms(events, vms):
     return sorted(events, key=lambda e: [vm in e.split() for vm in vms])
 
@@ -157,7 +148,6 @@ class Steps:
 
     def do_counts(self, *limits):
         counts = self.world.counts
-        counts["daemon_kib"] = max(daemon_sizes(), default=0)
         self.world.log(f"counted: {dict(counts)}")
         for name, limit in (word.split("<=") for word in limits):
             if counts[name] > int(limit):

@@ -5,6 +5,10 @@ what they would ask a daemon is answered here.
 
 Each method returns the exit code, the errors and the output.
 """
+import contextlib
+import re
+from pathlib import Path
+
 from lxml import etree
 
 from .cib import parse, run_tool, text_of
@@ -21,6 +25,16 @@ def option(argv, name, default=None):
     return argv[argv.index(name) + 1] if name in argv else default
 
 
+def parent_kib(pid):
+    """The private memory of the process that has started this one."""
+    with contextlib.suppress(OSError, TypeError):       # it has ended
+        parent = re.search(r"PPid:\s*(\d+)",
+                           Path(f"/proc/{pid}/status").read_text())[1]
+        return int(re.search(r"RssAnon:\s*(\d+)",
+                             Path(f"/proc/{parent}/status").read_text())[1])
+    return 0
+
+
 class Tools:
     def __init__(self, world):
         self.world, self.cib = world, world.cib
@@ -34,6 +48,8 @@ class Tools:
             tools=1, writes=int(cib.changed),
             reads=int(argv[0] == "crm_mon" or argv[1:] == ["query"]),
             simulations=int(argv[0] == "crm_simulate"))
+        if call.program.startswith(("quickmigd", "quickmig-reporter")):
+            self.world.counts |= {"daemon_kib": parent_kib(call.pid)}
         cib.changed |= pending
         return result
 

@@ -171,10 +171,10 @@ class World:
                 code, errors, output = self.tools.run(call)
                 with call.file:
                     call.file.truncate(call.file.seek(0))
-                    call.file.write(output)
+                    call.file.write(errors + output)
                 if code != 0:
-                    raise CallError(code, errors, "has output")
-                return errors, "has output"
+                    raise CallError(code, "", len(errors.encode()))
+                return "", len(errors.encode())
         host, *args = call.args
         if call.name == "virConnectOpen":
             host = urllib.parse.urlsplit(host).hostname or call.node.name
