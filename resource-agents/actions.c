@@ -117,6 +117,8 @@ with_engine(qm_agent *a, bool (*open)(qm_engine *, GError **), engine_step step,
     g_autoptr(GError) error = NULL;
     ocf_code code = OCF_SUCCESS;
 
+    if (!qm__is_later())
+        qm__hung_calls_give_way(a->resource);
     if (!open_with(a, open, &error) || !step(a, &error)) {
         code = qm__agent_failed(a, error);
         if (or_else != NULL)
@@ -344,6 +346,7 @@ qm__do_stop(qm_agent *a)
     g_autoptr(GError) why = NULL;
     ocf_code code = OCF_SUCCESS;
 
+    qm__hung_calls_give_way(a->resource);
     begin_engine(a);
     if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
         qm__notice("%s was unprotected: its guest keeps running", a->resource);

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "patience.h"
+#include "share.h"
 
 #define PAUSE (200 * QM_MS)
 #define ALL   INT64_MAX
@@ -28,7 +29,8 @@ qm__patience_lasts(qm_patience *p, const GError *why)
 {
     int64_t now = qm__now(), limit = 0;
 
-    if (why->domain != QM_ERROR || qm__passed(p->until))
+    if (why->domain != QM_ERROR || qm__passed(p->until) ||
+        (why->code == QM_ERROR_TIMEOUT && qm__share_gave_up()))
         return false;
     if (p->since == 0 || p->code != why->code)
         p->since = now;

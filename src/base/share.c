@@ -38,8 +38,22 @@ typedef struct {
     int64_t probe_at;
 } limits;
 
-static qm_mount *first_outage; /* atomic; never freed */
-static bool without_helpers;   /* set before there are threads */
+static qm_mount *first_outage;         /* atomic; never freed */
+static bool without_helpers;           /* set before there are threads */
+static qm_share_impatience impatience; /* atomic */
+static __thread bool gave_up;          /* in its last call */
+
+void
+qm__share_give_up_if(qm_share_impatience condition)
+{
+    g_atomic_pointer_set(&impatience, condition);
+}
+
+bool
+qm__share_gave_up(void)
+{
+    return gave_up;
+}
 
 void
 qm__share_forgo_helpers(void)
@@ -148,6 +162,14 @@ limits_of(const qm_share *s, const qm_io_call *call)
 }
 
 static bool
+must_give_up(const qm_share *s)
+{
+    qm_share_impatience condition = g_atomic_pointer_get(&impatience);
+
+    return condition != NULL && condition(silence(s));
+}
+
+static bool
 may_wait(const qm_share *s, limits *l)
 {
     int64_t now = g_get_monotonic_time();
@@ -157,7 +179,8 @@ may_wait(const qm_share *s, limits *l)
         qm__mount_probe(s->mount);
         l->probe_at = now + PROBE_EVERY;
     }
-    go_on = now < l->until || (now < l->grace && !hung);
+    gave_up = hung && must_give_up(s);
+    go_on = (now < l->until && !gave_up) || (now < l->grace && !hung);
     if ((hung || !go_on) && s->mount != NULL &&
         g_atomic_pointer_compare_and_exchange(&first_outage, NULL, s->mount))
         (void) g_atomic_rc_box_acquire(s->mount);
@@ -226,6 +249,7 @@ qm__share_call(qm_share *s, const qm_io_call *call, const void *in, void *out)
     int64_t result = -1;
     int code;
 
+    gave_up = false;
     if (s->direct || without_helpers)
         return call->run(call, out != NULL ? out : (void *) in);
     if (call->length > QM_IO_DATA_MAX) {

@@ -11,6 +11,7 @@
 #include "engine-private.h"
 #include "give-way.h"
 #include "pacemaker/failover.h"
+#include "base/share.h"
 
 #define INTERVAL     (3 * QM_S)
 #define INTERVAL_MAX (8 * QM_S)
@@ -83,6 +84,37 @@ qm__migration_give_way(qm_engine *e, GError **why)
     return e->postponed;
 }
 
+static struct {
+    GMutex mutex; /* for what follows */
+    const char *resource;
+    int64_t next_query;
+    bool answer;
+} hung;
+
+static bool
+delays_failover(int64_t silence)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&hung.mutex);
+    int64_t deadline = qm__deadline_in(QUERY_TIME);
+
+    if (qm__passed(hung.next_query)) {
+        hung.answer = !qm__cluster_no_failover(hung.resource, deadline, NULL) &&
+                      (silence > QM_OUTAGE_PATIENCE ||
+                       !qm__node_may_be_leaving(deadline));
+        hung.next_query = qm__deadline_in(INTERVAL);
+    }
+    return hung.answer;
+}
+
+void
+qm__hung_calls_give_way(const char *resource)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&hung.mutex);
+
+    hung.resource = g_intern_string(resource);
+    qm__share_give_up_if(delays_failover);
+}
+
 /* migrate_to then decides for itself. */
 static bool
 end_precopy(qm_engine *e, GError **why)
@@ -93,6 +125,7 @@ end_precopy(qm_engine *e, GError **why)
 void
 qm__precopy_is_awaited(qm_engine *e)
 {
+    qm__hung_calls_give_way(e->resource);
     e->give_way = end_precopy;
     e->next_query = qm__deadline_in(INTERVAL);
 }

@@ -9,6 +9,8 @@
  */
 #include "engine.h"
 
+#define QM_OUTAGE_PATIENCE (30 * QM_S) /* other actions wait for a stop */
+
 /* CANCELLED: a failover waits for this action. */
 bool qm__engine_no_failover(qm_engine *e, GError **error);
 /* CANCELLED: one does, and the action has arranged to finish its work later.
@@ -24,6 +26,9 @@ bool qm__may_give_way_again(const uint8_t *uuid, uint64_t generation);
 /* The give_way of migrate_to: Pacemaker repeats it after the failover. */
 bool qm__migration_give_way(qm_engine *e, GError **why);
 
+/* From now on, this process waits for a hung file server only while no failover
+ * waits for it. */
+void qm__hung_calls_give_way(const char *resource);
 /* migrate_to waits for this worker, so it gives way from now on. */
 void qm__precopy_is_awaited(qm_engine *e);
 

@@ -49,6 +49,15 @@ is_related(const qm_cib *cib, const char *own, const char *other)
 }
 
 bool
+qm__node_wants_fencing(const char *node, int64_t deadline)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    return qm__cib_load(deadline, &cib, NULL) &&
+           qm__own_fencing_is_requested(cib, node);
+}
+
+bool
 qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
 {
     g_autoptr(qm_status) status = NULL;
@@ -60,8 +69,11 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
     if (!qm__status_load(deadline, &status, NULL) || status->no_quorum ||
         status->stop_all)
         return true;
+    /* Pacemaker ignores the request of a node that is shutting down. */
     QM_EACH (n, status->hosts)
-        if (n->unclean && !qm__cannot_fence(status, n->name))
+        if ((n->unclean ||
+             (n->shutdown && qm__node_wants_fencing(n->name, deadline))) &&
+            !qm__cannot_fence(status, n->name))
             return qm__fail(error, QM_ERROR_CANCELLED,
                             "the failover of node %s is waiting", n->name);
     QM_EACH (r, status->resources)

@@ -20,4 +20,7 @@ bool qm__own_fencing_is_requested(const qm_cib *cib, const char *self);
 /* Asks for that, or withdraws the request. */
 bool qm__own_fencing_request(bool wanted, int64_t deadline, GError **error);
 
+/* Has its quickmigd requested that?  False if the CIB cannot be read. */
+bool qm__node_wants_fencing(const char *node, int64_t deadline);
+
 #endif

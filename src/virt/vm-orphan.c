@@ -33,9 +33,12 @@
 #include "base/runtime.h"
 #include "stall.h"
 
-#define CMDLINE_MAX  (1024 * 1024)
-#define GONE_IN      (5 * QM_S)
-#define STAT_STARTED 22 /* field of /proc/PID/stat, counted from 1 */
+#define CMDLINE_MAX (1024 * 1024)
+#define GONE_IN     (5 * QM_S)
+#define PF_EXITING  4
+
+/* Fields of /proc/PID/stat, counted from 1. */
+enum { STAT_FLAGS = 9, STAT_STARTED = 22 };
 
 int64_t
 qm__boottime(void)
@@ -105,20 +108,27 @@ read_uuid(const char *pid, uint8_t *ret_uuid)
     return false;
 }
 
-/* When the process was started, µs of CLOCK_BOOTTIME; 0: not known. */
-static int64_t
-started(const char *pid)
+/* 0: not known. */
+static uint64_t
+read_stat(const char *pid, int wanted)
 {
     size_t length;
     g_autofree char *stat = read_proc(pid, "stat", 4096, &length);
     const char *p = stat != NULL ? strrchr(stat, ')') : NULL;
+
+    for (int field = 2; p != NULL && field < wanted; field++)
+        p = strchr(p + 1, ' ');
+    return p != NULL ? g_ascii_strtoull(p + 1, NULL, 10) : 0;
+}
+
+/* When the process was started, µs of CLOCK_BOOTTIME; 0: not known. */
+static int64_t
+started(const char *pid)
+{
     long hertz = sysconf(_SC_CLK_TCK);
 
-    for (int field = 2; p != NULL && field < STAT_STARTED; field++)
-        p = strchr(p + 1, ' ');
-    if (p == NULL || hertz <= 0)
-        return 0;
-    return (int64_t) g_ascii_strtoull(p + 1, NULL, 10) * (QM_S / hertz);
+    return hertz > 0 ? (int64_t) read_stat(pid, STAT_STARTED) * (QM_S / hertz)
+                     : 0;
 }
 
 /* A QEMU of this VM, and (@loader) one that was started to load a saved
@@ -231,6 +241,14 @@ find_qemu(const uint8_t *uuid)
     found = g_strdup_printf("%d", (int) pid);
     (void) qm__note_write(uuid, "qemu", found, NULL); /* only a cache */
     return found;
+}
+
+bool
+qm__vm_is_exiting(const uint8_t *uuid)
+{
+    g_autofree char *pid = qm__note_read(uuid, "qemu");
+
+    return pid != NULL && (read_stat(pid, STAT_FLAGS) & PF_EXITING) != 0;
 }
 
 /* The mode of a link in /proc/PID/fd is that of the descriptor. */

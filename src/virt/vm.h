@@ -57,6 +57,10 @@ bool qm__vm_destroy(qm_vm *vm, qm_kill_reason reason, int64_t deadline,
 unsigned qm__vm_kill(const uint8_t *uuid, qm_kill_reason reason);
 /* When its QEMU on this host started, µs since 1970; 0: none is found. */
 int64_t qm__vm_started(const uint8_t *uuid);
+/* The QEMU that its last monitor saw has died, but is not gone.  On NFS it
+ * waits to unlock its files; by then /proc lists neither those nor its
+ * arguments, and libvirt still calls it running. */
+bool qm__vm_is_exiting(const uint8_t *uuid);
 /* The VMs whose QEMUs run on this host, whatever libvirt knows: UUIDs
  * (QM_UUID_LEN bytes each, unref it). */
 bool qm__vm_processes(GArray **ret_uuids, GError **error);

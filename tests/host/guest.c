@@ -195,6 +195,13 @@ sleep_a_second(void)
 
 /* --- the disk ------------------------------------------------------------ */
 
+/* Polling a disk that hangs would slow the emulated host's clock down. */
+#ifdef PULSE
+#define POLLS_MAX (UINT32_MAX - 1)
+#else
+#define POLLS_MAX 10000
+#endif
+
 /* Waits until it is ready; @data: to give or take some. */
 static bool
 disk_ready(bool data)
@@ -206,7 +213,9 @@ disk_ready(bool data)
      */
     while (((status = in8(0x1F7)) & 0x80) != 0 ||
            (data && (status & 0x29) == 0))
-        if (++polls % 32 == 0)
+        if (++polls > POLLS_MAX && ticks > 0)
+            __asm__ volatile("sti; hlt; cli" : : : "memory");
+        else if (polls % 32 == 0)
             pulse('.');
     pulse('.');
     return (status & 0x21) == 0;

@@ -4,8 +4,8 @@
 # timeout: 3600
 # all: it boots two emulated hosts
 #
-# n2 loses a real NFS server.  The link returns after its lease has expired, after the guest
-# has crashed, and just as it asks to be fenced.
+# n2 loses a real NFS server.  The link returns after its lease has expired, and then
+# just as it asks to be fenced.
 
 # shellcheck source=tests/host/pair-nfs.sh
 . "${QM_SRC:?the source directory}/tests/host/pair-nfs.sh" || exit 1
@@ -28,25 +28,15 @@ returns_in_time() {
     is_false on n2 grep -a DISKERR "$(vm_console)" || fail "the guest saw an I/O error"
 }
 
-# Its last write is still in n2's kernel.  The end of the test checks the disk.
-crashes_meanwhile() {
-    works n2 sh -c "iptables -I $CUT"
-    at n2 host_waits 200 "quickmig status | grep -q 'does not respond'" || fail "no outage"
-    works n2 pkill -KILL --pidfile "/run/libvirt/qemu/$VM.pid"
-    at n1 host_waits 600 "virsh domid $VM" || fail "it is not booted on n1"
-    other_boot n1
-    works n2 sh -c "iptables -D $CUT; ls $MOUNT"
-    works n1 crm_resource --cleanup
-    settled
-    at n1 host_waits 200 "quickmig move $VM n2" || fail "it cannot return to n2"
-    same_boot n2
-}
-
+# The crashed QEMU cannot exit, because it waits to unlock its disk.  Its last write is still
+# in n2's kernel, so the end of the test checks the disk.
 returns_too_late() {
     local began=$SECONDS
     works n2 sh -c "iptables -I $CUT"
+    at n2 host_waits 200 "quickmig status | grep -q 'does not respond'" || fail "no outage"
+    works n2 pkill -KILL --pidfile "/run/libvirt/qemu/$VM.pid"
     works n2 systemd-run sh -c "tail -F $LOG | { grep -q 'to fence this node'; iptables -D $CUT; }"
-    wait_until 300 grep -qs "n2 is off" "$TMPDIR/board.log" || fail "n2 is not fenced"
+    wait_until 600 grep -qs "n2 is off" "$TMPDIR/board.log" || fail "n2 is not fenced"
     echo "shown: NFS: a node without its server is fenced after $((SECONDS - began)) s"
     other_boot n1
 }
@@ -70,9 +60,7 @@ step "the link returns before the failover"
 works n2 quickmig set web reconnect_limit=300
 settled
 returns_in_time
-step "QEMU crashes during the outage"
-crashes_meanwhile
-step "the link returns during the failover"
+step "QEMU crashes, and the link returns during the failover"
 works n2 quickmig set web reconnect_limit=120
 settled
 returns_too_late

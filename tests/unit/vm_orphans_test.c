@@ -17,6 +17,8 @@
 #include "base/timeouts.h"
 #include "unit.h"
 #include "virt/vm-internal.h"
+#include "virt/stall.h"
+#include "vault_fixture.h"
 
 #define OURS   "aaaaaaaa-bbbb-4ccc-8ddd-e7e7e7e7e7e7"
 #define OTHERS "aaaaaaaa-bbbb-4ccc-8ddd-e8e8e8e8e8e8"
@@ -165,6 +167,26 @@ test_half_dead(void **state)
     assert_int_equal(now, QM_VM_NONE);
 }
 
+/* Like a QEMU that waits for NFS in exit(), a zombie has no arguments. */
+static void
+test_exiting(void **state)
+{
+    pid_t qemu = start(OURS, "-daemonize");
+    siginfo_t info;
+    uuid_t uuid;
+
+    g_setenv("QM_RUN_DIR", ((fixture *) *state)->dir, TRUE);
+    assert_int_equal(uuid_parse(OURS, uuid), 0);
+    g_strfreev(qm__vm_open_files(uuid, false)); /* as a monitor does */
+    assert_false(qm__vm_is_exiting(uuid));
+    kill(qemu, SIGKILL);
+    assert_int_equal(waitid(P_PID, (id_t) qemu, &info, WEXITED | WNOWAIT), 0);
+    assert_int_equal(qm__vm_started(uuid), 0);
+    assert_true(qm__vm_is_exiting(uuid));
+    end(qemu);
+    assert_false(qm__vm_is_exiting(uuid));
+}
+
 /* In the child: only this thread is left. */
 static void *
 go_on_alone(void *first)
@@ -189,9 +211,13 @@ int
 main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_kill),        cmocka_unit_test(test_older),
-        cmocka_unit_test(test_last_resort), cmocka_unit_test(test_forgotten),
+        cmocka_unit_test(test_kill),
+        cmocka_unit_test(test_older),
+        cmocka_unit_test(test_last_resort),
+        cmocka_unit_test(test_forgotten),
         cmocka_unit_test(test_half_dead),
+        cmocka_unit_test_setup_teardown(test_exiting, fixture_set_up_empty,
+                                        fixture_tear_down),
     };
 
     if (argc > 1) {

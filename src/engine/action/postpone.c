@@ -113,7 +113,21 @@ set_hold(qm_engine *e, const uint8_t *uuid, const char *awaited, GError **error)
     return true;
 }
 
-/* True: it is postponed, and @error is replaced.  @awaited: see PATH above. */
+/* Only a failed stop gets a node fenced while it shuts down. */
+static bool
+fail_for_fencing(qm_engine *e, const char *cause, GError **error)
+{
+    if (!qm__engine_awaits_fencing(e))
+        return false;
+    e->postponed = true;
+    g_clear_error(error);
+    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                "%s: this node has to be fenced for the failover", cause);
+    return true;
+}
+
+/* True: the stop has to fail, and @error is replaced.  @awaited: see PATH
+ * above. */
 static bool
 postpone(qm_engine *e, const qm_local *vm, const char *awaited,
          const char *cause, GError **error)
@@ -126,7 +140,7 @@ postpone(qm_engine *e, const qm_local *vm, const char *awaited,
     if (!set_hold(e, vm->uuid, awaited, &why)) {
         qm__engine_report(e, "stop", "%s, and the stop cannot be postponed: %s",
                           cause, why->message);
-        return false;
+        return fail_for_fencing(e, cause, error);
     }
     e->postponed = true;
     text = g_strconcat("its stop is postponed: ", cause, NULL);

@@ -11,6 +11,7 @@
 #include "virt/stall.h"
 #include "share-outage.h"
 #include "vault/definition.h"
+#include "pacemaker/failover.h"
 
 /* Writes fail before a file system reports its last blocks as used. */
 #define FULL_BELOW (16 << 20) /* bytes */
@@ -119,7 +120,9 @@ qm__outage_of_disks(const uint8_t *uuid, const char *vault)
 {
     g_autoptr(qm_mount) written = find_for_guest(uuid, true, outage_at);
 
-    return written != NULL ? find_for_definition(vault, outage_at) : NULL;
+    return written != NULL || qm__vm_is_exiting(uuid)
+               ? find_for_definition(vault, outage_at)
+               : NULL;
 }
 
 static qm_mount *
@@ -166,11 +169,25 @@ qm__engine_identify(const qm_engine *e, qm_local *ret)
 }
 
 bool
+qm__engine_awaits_fencing(const qm_engine *e)
+{
+    return e->cluster != NULL &&
+           qm__node_wants_fencing(qm__cluster_self(e->cluster)->name,
+                                  qm__engine_call(e, e->t.end));
+}
+
+/* A stop that cannot be postponed costs the guest its memory, so it waits for
+ * longer. */
+bool
 qm__engine_is_patient(qm_engine *e)
 {
-    return e->params.stop_action != QM_STOP_POWEROFF &&
-           !qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call)) &&
-           (qm__engine_no_failover(e, NULL) || !qm__engine_is_repeatable(e));
+    if (e->params.stop_action == QM_STOP_POWEROFF)
+        return false;
+    if (!qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call)))
+        return qm__engine_no_failover(e, NULL) ||
+               (!qm__engine_is_repeatable(e) && !qm__engine_awaits_fencing(e));
+    return e->scheduled && !qm__passed(e->t.storage) &&
+           !qm__engine_is_repeatable(e) && qm__engine_no_failover(e, NULL);
 }
 
 bool

@@ -11,8 +11,6 @@
 #include "engine/engine.h"
 #include "engine/local.h"
 
-#define QM_OUTAGE_PATIENCE (30 * QM_S) /* other actions wait for a stop */
-
 /* Among the files that the VM's QEMU has open. */
 qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 /* Among those, its @vault, and the disks of its definition. */
@@ -47,5 +45,8 @@ bool qm__engine_is_live(qm_engine *e, GError **error);
 /* A hanging mount of the VM's disks whose server knows nothing of QEMU's locks.
  */
 qm_mount *qm__outage_without_locks(const char *vault);
+
+/* Has this node asked to be fenced, because it has lost its storage? */
+bool qm__engine_awaits_fencing(const qm_engine *e);
 
 #endif

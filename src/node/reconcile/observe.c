@@ -5,6 +5,7 @@
  * well, that takes one read of the CIB and one of an attribute.
  */
 #include "config.h"
+#include <uuid/uuid.h>
 #include <string.h>
 #include "base/each.h"
 #include "engine/action/postpone.h"
@@ -18,6 +19,8 @@
 #include "virt/stall.h"
 #include "virt/vm.h"
 #include "pacemaker/edit/vm-config.h"
+#include "engine/outage/share-outage.h"
+#include "base/runtime.h"
 
 #define RECORDED (10 * QM_S) /* until Pacemaker has recorded a failure */
 
@@ -59,31 +62,54 @@ need_vm(qm_pass *p, const char *resource)
 
 /* --- this node ----------------------------------------------------------- */
 
+/* A monitor reports an outage sooner, but none runs during other actions. */
 static bool
-find_guests(qm_pass *p, GError **error)
+is_suspect(const qm_local *note, bool any_outage)
 {
-    g_autoptr(GArray) uuids = NULL;
+    g_autoptr(qm_mount) hung =
+        any_outage ? qm__outage_of_guest(note->uuid) : NULL;
 
-    if (!qm__vm_processes(&uuids, error))
-        return false;
-    for (size_t i = 0; i < uuids->len; i++) {
-        g_auto(qm_local) note = {0};
-        qm_pass_vm *vm = NULL;
+    return hung != NULL || (any_outage && qm__vm_is_exiting(note->uuid)) ||
+           qm__stall_get(note->uuid, note->generation, NULL) ==
+               QM_GUEST_NO_STORAGE ||
+           qm__known_loss(note) != QM_LOSS_NONE;
+}
 
-        if (qm__local_find_vm((uint8_t *) uuids->data + i * QM_UUID_LEN,
-                              &note) &&
-            note.resource != NULL)
-            vm = g_hash_table_lookup(p->by_id, note.resource);
-        p->strangers += vm == NULL;
-        if (vm == NULL || vm->view.here)
-            continue;
+/* False: quickmig does not protect it. */
+static bool
+add_guest(qm_pass *p, const uint8_t *uuid, bool any_outage)
+{
+    g_auto(qm_local) note = {0};
+    qm_pass_vm *vm = NULL;
+
+    if (qm__local_find_vm(uuid, &note) && note.resource != NULL)
+        vm = g_hash_table_lookup(p->by_id, note.resource);
+    /* Generation 0: the guest is still arriving, so it belongs elsewhere. */
+    if (vm != NULL && !vm->view.here && note.generation != 0) {
         vm->view.here = true;
-        vm->view.suspect = qm__stall_get(note.uuid, note.generation, NULL) ==
-                               QM_GUEST_NO_STORAGE ||
-                           qm__known_loss(&note) != QM_LOSS_NONE;
+        vm->view.suspect = is_suspect(&note, any_outage);
         vm->note = note;
         note = (qm_local){0};
     }
+    return vm != NULL;
+}
+
+static bool
+find_guests(qm_pass *p, bool any_outage, GError **error)
+{
+    g_autofree char *dir = g_build_filename(qm__run_dir(), "vm", NULL);
+    g_autoptr(GArray) uuids = NULL;
+    uuid_t uuid;
+
+    if (!qm__vm_processes(&uuids, error))
+        return false;
+    for (size_t i = 0; i < uuids->len; i++)
+        p->strangers += !add_guest(p, (uint8_t *) uuids->data + i * QM_UUID_LEN,
+                                   any_outage);
+    if (any_outage)
+        QM_EACH_FILE (name, dir)
+            if (uuid_parse(name, uuid) == 0 && qm__vm_is_exiting(uuid))
+                (void) add_guest(p, uuid, true); /* it has nothing to lose */
     return true;
 }
 
@@ -232,11 +258,14 @@ bool
 qm__pass_observe(qm_pass *p, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
+    g_autoptr(qm_mount) hung = NULL;
     bool busy = false;
 
     p->node.vms = g_ptr_array_new_with_free_func(free_vm);
     p->by_id = g_hash_table_new(g_str_hash, g_str_equal);
-    find_unfinished(p); /* first: it may wait for a file server */
+    /* First, because these may wait for a file server. */
+    hung = qm__outage_of_node();
+    find_unfinished(p);
     if (!qm__cluster_open(qm__deadline_in(QM_PASS_CALL), &cluster, error) ||
         !qm__cib_load(qm__deadline_in(QM_PASS_CALL), &p->cib, error))
         return false;
@@ -244,7 +273,8 @@ qm__pass_observe(qm_pass *p, GError **error)
     QM_EACH (r, p->cib->primitives)
         if (r->vm)
             (void) need_vm(p, r->id);
-    if (!find_guests(p, error) || !qm__loss_reports_read(p, error))
+    if (!find_guests(p, hung != NULL, error) ||
+        !qm__loss_reports_read(p, error))
         return false;
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         busy |= observe_vm(p, vm);
