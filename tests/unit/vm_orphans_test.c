@@ -19,6 +19,7 @@
 #include "virt/vm-internal.h"
 #include "virt/stall.h"
 #include "vault_fixture.h"
+#include "base/runtime.h"
 
 #define OURS   "aaaaaaaa-bbbb-4ccc-8ddd-e7e7e7e7e7e7"
 #define OTHERS "aaaaaaaa-bbbb-4ccc-8ddd-e8e8e8e8e8e8"
@@ -177,6 +178,7 @@ test_exiting(void **state)
 
     g_setenv("QM_RUN_DIR", ((fixture *) *state)->dir, TRUE);
     assert_int_equal(uuid_parse(OURS, uuid), 0);
+    CHECK_OK(qm__runtime_prepare(uuid, &err));
     g_strfreev(qm__vm_open_files(uuid, false)); /* as a monitor does */
     assert_false(qm__vm_is_exiting(uuid));
     kill(qemu, SIGKILL);
