@@ -41,7 +41,7 @@ typedef struct {
 static qm_mount *first_outage;         /* atomic; never freed */
 static bool without_helpers;           /* set before there are threads */
 static qm_share_impatience impatience; /* atomic */
-static __thread bool gave_up;          /* in its last call */
+static __thread int64_t gave_up_at;    /* in its last call; 0: it did not */
 
 void
 qm__share_give_up_if(qm_share_impatience condition)
@@ -52,7 +52,7 @@ qm__share_give_up_if(qm_share_impatience condition)
 bool
 qm__share_gave_up(void)
 {
-    return gave_up;
+    return gave_up_at != 0 && g_get_monotonic_time() - gave_up_at < QM_S;
 }
 
 void
@@ -173,13 +173,14 @@ static bool
 may_wait(const qm_share *s, limits *l)
 {
     int64_t now = g_get_monotonic_time();
-    bool hung = silence(s) >= QM_MOUNT_HUNG, go_on;
+    bool hung = silence(s) >= QM_MOUNT_HUNG, gave_up, go_on;
 
     if (s->mount != NULL && now >= l->probe_at) {
         qm__mount_probe(s->mount);
         l->probe_at = now + PROBE_EVERY;
     }
     gave_up = hung && must_give_up(s);
+    gave_up_at = gave_up ? g_get_monotonic_time() : 0;
     go_on = (now < l->until && !gave_up) || (now < l->grace && !hung);
     if ((hung || !go_on) && s->mount != NULL &&
         g_atomic_pointer_compare_and_exchange(&first_outage, NULL, s->mount))
@@ -249,7 +250,7 @@ qm__share_call(qm_share *s, const qm_io_call *call, const void *in, void *out)
     int64_t result = -1;
     int code;
 
-    gave_up = false;
+    gave_up_at = 0;
     if (s->direct || without_helpers)
         return call->run(call, out != NULL ? out : (void *) in);
     if (call->length > QM_IO_DATA_MAX) {
