@@ -316,6 +316,7 @@ static const struct {
     {"--try-pool", qm__pool_trial_main},
     {"--watch", qm__watch_main},
     {"--reconcile", qm__reconcile_main},
+    {"--witness", qm__witness_main},
     {"--task", qm__task_main},
     {"--report", qm__reporter_main},
 };

@@ -199,3 +199,16 @@ qm__pass_apply(qm_pass *p)
     if (!qm__host_attributes_reconcile(p, &why))
         qm__info("cannot update this node's attributes yet: %s", why->message);
 }
+
+void
+qm__pass_witness(qm_pass *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    p->node.fence = QM_FENCE_NO;
+    QM_EACH_IN (qm_vm_view, vm, p->node.vms)
+        vm->changes &= vm->lost_elsewhere ? QM_DO_CHECK : 0U;
+    if (!qm__loss_report_publish(p, &why))
+        qm__warning("%s", why->message);
+    start_checks(p);
+}

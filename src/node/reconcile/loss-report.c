@@ -63,6 +63,22 @@ announces_fencing(const char *report)
     return report != NULL && g_str_has_suffix(report, FENCE);
 }
 
+static gboolean
+has_words(gpointer node, gpointer report, gpointer unused)
+{
+    return strchr(report, ' ') != NULL;
+}
+
+bool
+qm__loss_reports_exist(void)
+{
+    g_autoptr(GHashTable) reports = NULL;
+
+    return qm__cluster_get_told(ATTRIBUTE, qm__deadline_in(QM_PASS_CALL),
+                                &reports, NULL) &&
+           g_hash_table_find(reports, has_words, NULL) != NULL;
+}
+
 bool
 qm__loss_reports_read(qm_pass *p, GError **error)
 {

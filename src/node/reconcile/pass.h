@@ -40,6 +40,8 @@ bool qm__pass_find_destinations(qm_pass *p, GError **error);
 
 /* loss-report.c */
 bool qm__loss_reports_read(qm_pass *p, GError **error);
+/* Does any node report anything?  This does not read the CIB. */
+bool qm__loss_reports_exist(void);
 /* Has @node confirmed lately that it could take the VM over? */
 bool qm__loss_report_confirms(const qm_pass *p, const char *node,
                               const char *resource);
@@ -52,6 +54,8 @@ void qm__host_attributes_expire(void);
 
 /* apply.c.  Logs what fails; the next pass decides again. */
 void qm__pass_apply(qm_pass *p);
+/* Applies only what answers the loss reports of other nodes. */
+void qm__pass_witness(qm_pass *p);
 
 /* tasks.c: slow work, each in a process of its own, and one at a time for a VM.
  */

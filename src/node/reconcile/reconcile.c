@@ -80,8 +80,8 @@ qm__reconcile_end(void)
     (void) qm__loss_report_withdraw(qm__deadline_in(QM_S), NULL);
 }
 
-int
-qm__reconcile_main(void)
+static int
+run_pass(void (*apply)(qm_pass *p))
 {
     g_autofree char *dir = qm__memory_path("", ""),
                     *path = qm__memory_path("", "lock");
@@ -97,8 +97,20 @@ qm__reconcile_main(void)
         return AGAIN_S;
     }
     qm__reconcile_decide(&pass.node);
-    qm__pass_apply(&pass);
+    apply(&pass);
     return (int) pass.node.next_s;
+}
+
+int
+qm__reconcile_main(void)
+{
+    return run_pass(qm__pass_apply);
+}
+
+int
+qm__witness_main(void)
+{
+    return qm__loss_reports_exist() ? run_pass(qm__pass_witness) : 0;
 }
 
 void

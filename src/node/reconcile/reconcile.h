@@ -14,6 +14,9 @@ void qm__reconcile_end(void);
 /* `quickmigd --reconcile`.  Its exit code is the seconds until the next pass.
  */
 int qm__reconcile_main(void);
+/* `quickmigd --witness`: while the daemon does not run, tells a node that has
+ * lost its storage whether this one reaches it. */
+int qm__witness_main(void);
 /* `quickmigd --task` */
 int qm__task_main(void);
 /* Adds the VMs whose start waits for storage to a health report. */

@@ -35,6 +35,7 @@
 #define SETTLE        (5 * QM_S) /* until it has the other nodes' events */
 #define FIRST_STORAGE (60 * QM_S)
 #define FIRST_VAULTS  (300 * QM_S)
+#define WITNESS_EVERY (10 * QM_S)
 #define HUNG_S        180
 
 typedef struct {
@@ -44,7 +45,7 @@ typedef struct {
     qm_outbox outbox;
     qm_inspection cluster, storage;
     GHashTable *left; /* for the next inspection */
-    int64_t cib_read_at, settled_at;
+    int64_t cib_read_at, settled_at, witness_at;
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
     bool changed; /* the log, since the outbox has seen it */
 } reporter;
@@ -72,22 +73,29 @@ leave_session(gpointer unused)
     (void) setsid();
 }
 
+static bool
+spawn_detached(const char *name, const char *role, GError **error)
+{
+    const char *argv[] = {"/proc/self/exe", name, role, NULL};
+
+    return g_spawn_async("/", (char **) argv, NULL,
+                         G_SPAWN_FILE_AND_ARGV_ZERO |
+                             G_SPAWN_STDOUT_TO_DEV_NULL |
+                             G_SPAWN_STDERR_TO_DEV_NULL,
+                         leave_session, NULL, NULL, error);
+}
+
 void
 qm__reporter_ensure(void)
 {
     static int64_t next;
-    char program[] = "/proc/self/exe", name[] = NAME, role[] = "--report";
     g_autoptr(GError) why = NULL;
 
     if (!qm__passed(next) || !qm__runtime_prepare(NULL, NULL))
         return;
     next = qm__deadline_in(START_EVERY);
     (void) is_current_program(true);
-    if (!qm__reporter_runs() &&
-        !g_spawn_async("/", (char *[]){program, name, role, NULL}, NULL,
-                       G_SPAWN_FILE_AND_ARGV_ZERO | G_SPAWN_STDOUT_TO_DEV_NULL |
-                           G_SPAWN_STDERR_TO_DEV_NULL,
-                       leave_session, NULL, NULL, &why))
+    if (!qm__reporter_runs() && !spawn_detached(NAME, "--report", &why))
         qm__warning("cannot record events: %s", why->message);
 }
 
@@ -184,6 +192,18 @@ start_inspections(reporter *r)
         qm__errand_start(&r->storage.errand, qm__inspect_storage, &r->storage);
 }
 
+/* Pacemaker starts quickmigd here only after it has stopped on a node that is
+ * leaving.  If that node has lost its storage, it waits for our answer. */
+static void
+start_witness(reporter *r)
+{
+    if (!r->outbox.quorate || !qm__passed(r->witness_at))
+        return;
+    r->witness_at = qm__deadline_in(WITNESS_EVERY);
+    if (!qm__daemon_runs()) /* a failure is retried */
+        (void) spawn_detached("quickmigd", "--witness", NULL);
+}
+
 static void
 serve(reporter *r)
 {
@@ -207,6 +227,7 @@ serve(reporter *r)
             qm__outbox_poll(&r->outbox, r->replica.log, r->changed);
             r->changed = false;
         }
+        start_witness(r);
         (void) poll(fds, G_N_ELEMENTS(fds), TICK_MS);
     }
 }
@@ -231,6 +252,7 @@ prepare(reporter *r, GError **error)
         .storage = {.due = qm__deadline_in(FIRST_STORAGE),
                     .deep_due = qm__deadline_in(FIRST_VAULTS)},
         .cib_read_at = -CIB_EVERY,
+        .witness_at = qm__deadline_in(WITNESS_EVERY),
         .changed = true,
     };
     return qm__ev_log_init(r->self.name, error) &&
