@@ -23,14 +23,13 @@ void
 qm__definitions_expire(const uint8_t *uuid)
 {
     static const struct utimbuf long_ago;
-    g_autoptr(GPtrArray) all = qm__definitions();
+    g_autoptr(GPtrArray) all = qm__definitions_of(uuid);
 
     QM_EACH_IN (const qm_definition, d, all) {
         g_autofree char *path =
             g_strdup_printf("%s/survey/%s.xml", qm__run_dir(), d->resource);
 
-        if (memcmp(d->uuid, uuid, QM_UUID_LEN) == 0)
-            (void) utime(path, &long_ago); /* a missing one is due anyway */
+        (void) utime(path, &long_ago); /* a missing one is due anyway */
     }
 }
 

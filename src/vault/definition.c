@@ -288,7 +288,7 @@ latest_first(gconstpointer a, gconstpointer b)
 }
 
 static GPtrArray *
-load_all(const char *suffix)
+load_all(const char *prefix, const char *suffix)
 {
     GPtrArray *all =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__definition_free);
@@ -297,10 +297,11 @@ load_all(const char *suffix)
     QM_EACH_FILE (name, dir) {
         g_autofree char *path = g_build_filename(dir, name, NULL);
         /* With a dot: the temporary file of a write. */
-        qm_definition *d =
-            strchr(name, '.') == NULL && g_str_has_suffix(name, suffix)
-                ? load(path)
-                : NULL;
+        qm_definition *d = strchr(name, '.') == NULL &&
+                                   g_str_has_prefix(name, prefix) &&
+                                   g_str_has_suffix(name, suffix)
+                               ? load(path)
+                               : NULL;
 
         if (d != NULL)
             g_ptr_array_add(all, d);
@@ -312,14 +313,20 @@ load_all(const char *suffix)
 GPtrArray *
 qm__definitions(void)
 {
-    return load_all("");
+    return load_all("", "");
+}
+
+GPtrArray *
+qm__definitions_of(const uint8_t *uuid)
+{
+    return load_all(QM_UUID_TEXT(uuid), "");
 }
 
 /* The latest one.  @resource NULL: of any. */
 static qm_definition *
 find(const char *suffix, const char *resource)
 {
-    g_autoptr(GPtrArray) all = load_all(suffix);
+    g_autoptr(GPtrArray) all = load_all("", suffix);
 
     for (guint i = 0; i < all->len; i++)
         if (resource == NULL ||

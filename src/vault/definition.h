@@ -34,6 +34,8 @@ bool qm__definition_read(qm_vault *vault, const char *resource,
 bool qm__definition_store(const qm_definition *d, GError **error);
 /* All of this node's valid copies, the most recently checked first. */
 GPtrArray *qm__definitions(void);
+/* Those of one VM. */
+GPtrArray *qm__definitions_of(const uint8_t *uuid);
 /* The copy for @resource (may be NULL), or else for this address; NULL: none.
  */
 qm_definition *qm__definition_find(const char *vault, const char *resource);

@@ -39,7 +39,8 @@ typedef struct {
     /* At a pool's address; init may be NULL. */
     qm_pool_step *init;
     bool (*list)(const qm_url *url, const qm_vault_params *params,
-                 int64_t deadline, GStrvBuilder *names, GError **error);
+                 const char *suffix, int64_t deadline, GStrvBuilder *names,
+                 GError **error);
     /* At a vault's address; make may be NULL. */
     qm_pool_step *make, *remove;
 } qm_pool_ops;

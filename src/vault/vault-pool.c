@@ -78,8 +78,8 @@ qm__vault_remove(const qm_vault_params *params, int64_t deadline,
 }
 
 bool
-qm__pool_names(const qm_vault_params *params, int64_t deadline,
-               GStrv *ret_names, GError **error)
+qm__pool_names(const qm_vault_params *params, const char *suffix,
+               int64_t deadline, GStrv *ret_names, GError **error)
 {
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     g_autoptr(qm_url) url = NULL;
@@ -89,8 +89,8 @@ qm__pool_names(const qm_vault_params *params, int64_t deadline,
     if (!qm__pool_is_possible(url))
         return qm__fail(error, QM_ERROR_INVALID,
                         "%s is a LUN, which holds only one vault", url->text);
-    if (!qm__vault_backend(url)->pool->list(url, params, deadline, names,
-                                            error))
+    if (!qm__vault_backend(url)->pool->list(url, params, suffix, deadline,
+                                            names, error))
         return false;
     *ret_names = g_strv_builder_end(names);
     qsort(*ret_names, g_strv_length(*ret_names), sizeof(char *),

@@ -19,10 +19,10 @@ bool qm__pool_contains(const char *pool, const char *address);
 /* @params names a pool.  Prepares its storage; what is there stays. */
 bool
 qm__pool_init(const qm_vault_params *params, int64_t deadline, GError **error);
-/* The names of its vaults, sorted.  NOT_FOUND: it was not prepared, or is not
- * mounted. */
-bool qm__pool_names(const qm_vault_params *params, int64_t deadline,
-                    GStrv *ret_names, GError **error);
+/* The names of its vaults that end in @suffix, sorted.  NOT_FOUND: it was not
+ * prepared, or is not mounted. */
+bool qm__pool_names(const qm_vault_params *params, const char *suffix,
+                    int64_t deadline, GStrv *ret_names, GError **error);
 
 /* @params names a vault.  Creates what formatting it needs. */
 bool

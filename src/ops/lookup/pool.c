@@ -188,12 +188,13 @@ qm__pool_vaults(const qm_op_context *ctx, const qm_pool *pool,
     g_auto(GStrv) names = NULL;
 
     if (!qm__vault_login(ctx, pool->address, NULL, 0, &login, error) ||
-        !qm__pool_names(&login.params, qm__op_deadline(ctx), &names, error))
+        !qm__pool_names(&login.params, suffix, qm__op_deadline(ctx), &names,
+                        error))
         return qm__fail_prefixed(error, "vault pool %s: ", pool->name);
     for (char **name = names; *name != NULL; name++) {
         g_autofree char *address = qm__pool_address(pool->address, *name);
 
-        if (**name != '.' && g_str_has_suffix(*name, suffix))
+        if (**name != '.')
             g_strv_builder_add(addresses, address);
     }
     *ret = g_strv_builder_end(addresses);

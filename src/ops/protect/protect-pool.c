@@ -119,7 +119,7 @@ qm__protect_choose_vault(protection *p, GError **error)
     p->pool = qm__pool_choose(p->pools, p->request->pool, p->xml, error);
     /* Listing it shows that it is mounted. */
     if (p->pool == NULL ||
-        !qm__pool_vaults(p->ctx, p->pool, NULL, &others, error))
+        !qm__pool_vaults(p->ctx, p->pool, p->dom->uuid, &others, error))
         return false;
     address = qm__pool_new_address(p->pool, p->dom->name, p->dom->uuid);
     return qm__parse_address(address, &p->url, error);

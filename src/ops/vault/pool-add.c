@@ -356,7 +356,7 @@ remove_trials(const trial *t, const qm_vault_params *pool, GError **error)
 {
     g_auto(GStrv) names = NULL;
 
-    if (!qm__pool_names(pool, qm__op_deadline(t->ctx), &names, error))
+    if (!qm__pool_names(pool, "", qm__op_deadline(t->ctx), &names, error))
         return false;
     for (char **name = names; *name != NULL; name++) {
         g_autofree char *address = qm__pool_address(pool->url, *name);

@@ -254,8 +254,8 @@ ceph_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
 /* --- pools --------------------------------------------------------------- */
 
 static bool
-pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
-          GStrvBuilder *names, GError **error)
+pool_list(const qm_url *url, const qm_vault_params *params, const char *suffix,
+          int64_t deadline, GStrvBuilder *names, GError **error)
 {
     g_auto(GStrv) path = qm__url_pool_path(url), objects = NULL;
     g_autoptr(qm_ceph) ceph = NULL;
@@ -267,7 +267,8 @@ pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
         !qm__ceph_list(ceph, PREFIX, deadline, &objects, error))
         return false;
     for (char **object = objects; *object != NULL; object++)
-        g_strv_builder_add(names, *object + strlen(PREFIX));
+        if (g_str_has_suffix(*object, suffix))
+            g_strv_builder_add(names, *object + strlen(PREFIX));
     return true;
 }
 

@@ -54,8 +54,8 @@ pool_init(const qm_url *url, const qm_vault_params *params, int64_t deadline,
 }
 
 static bool
-pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
-          GStrvBuilder *names, GError **error)
+pool_list(const qm_url *url, const qm_vault_params *params, const char *suffix,
+          int64_t deadline, GStrvBuilder *names, GError **error)
 {
     g_autofree char *marker = g_build_filename(url->dir, MARKER, NULL);
     g_autoptr(qm_share) io = qm__share_new(url->dir, QM_SHARE_BRIEFLY);
@@ -73,6 +73,8 @@ pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
         g_autofree char *superblock = g_build_filename(
             url->dir, *name, qm__dir_area_name(QM_AREA_SUPERBLOCK), NULL);
 
+        if (!g_str_has_suffix(*name, suffix))
+            continue;
         qm__fs_revalidate(io, superblock);
         if (qm__share_fstatat(io, AT_FDCWD, superblock, &st, 0) == 0)
             g_strv_builder_add(names, *name);
