@@ -28,15 +28,24 @@ returns_in_time() {
     is_false on n2 grep -a DISKERR "$(vm_console)" || fail "the guest saw an I/O error"
 }
 
-# The crashed QEMU cannot exit, because it waits to unlock its disk.  Its last write is still
-# in n2's kernel, so the end of the test checks the disk.
-returns_too_late() {
-    local began=$SECONDS
-    works n2 sh -c "iptables -I $CUT"
+# The crashed QEMU cannot exit, because it waits to unlock its disk.
+crash_qemu() {
     at n2 host_waits 200 "quickmig status | grep -q 'does not respond'" || fail "no outage"
     works n2 pkill -KILL --pidfile "/run/libvirt/qemu/$VM.pid"
-    works n2 systemd-run sh -c "tail -F $LOG | { grep -q 'to fence this node'; iptables -D $CUT; }"
-    wait_until 600 grep -qs "n2 is off" "$TMPDIR/board.log" || fail "n2 is not fenced"
+}
+
+was_fenced() { # TIMES
+    [[ $(grep -cs "n2 is off" "$TMPDIR/board.log") -ge $1 ]]
+}
+
+# The guest's last write is still in n2's kernel, so the end of the test checks the disk.
+returns_too_late() { # ROUND [COMMAND]
+    local began=$SECONDS
+    works n2 sh -c "iptables -I $CUT"
+    "${2:-true}"
+    works n2 systemd-run sh -c \
+        "tail -Fn0 $LOG | { grep -q 'to fence this node'; iptables -D $CUT; }"
+    wait_until 600 was_fenced "$1" || fail "n2 is not fenced"
     echo "shown: NFS: a node without its server is fenced after $((SECONDS - began)) s"
     other_boot n1
 }
@@ -63,7 +72,13 @@ returns_in_time
 step "QEMU crashes, and the link returns during the failover"
 works n2 quickmig set web reconnect_limit=120
 settled
-returns_too_late
+returns_too_late 1 crash_qemu
+step "the link returns during the failover of a live guest"
+pair_on n2
+settled
+at n1 host_waits 200 "quickmig move $VM n2 --yes" || fail "it cannot return to n2"
+same_boot n2
+returns_too_late 2
 works n1 quickmig poweroff web
 at n1 host_put "$QM_SRC/tests/lab/disklog" /root/
 works n1 sh -c "qemu-img check $MOUNT/web.img && qemu-img convert $MOUNT/web.img /root/raw &&
