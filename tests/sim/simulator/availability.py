@@ -167,7 +167,8 @@ class Availability:
             now = self.kernel.now
             if self.commands:
                 began = running = now
-            elif self.down() or not self.world.controller.idle():
+            elif (self.down() or not self.world.controller.idle() or
+                  not all(node.up for node in self.world.nodes.values())):
                 running = now
             elif not self.leftovers():
                 return
