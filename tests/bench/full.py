@@ -11,7 +11,7 @@ import subprocess
 import time
 
 from benchlab import SHARED, BenchError, Lab, TickWatch, say, wait_until
-from meter import Meter, cpu_seconds
+from meter import CpuTime, Meter
 from report import ratio, table
 
 IDLE = 30                       # seconds: the longest period of any check
@@ -37,7 +37,8 @@ PRIMITIVE = (
     "op monitor interval=30s timeout=60s "
     "op migrate_to timeout=300s op migrate_from timeout=180s\n")
 COLUMNS = ("seconds", "per_vm", "downtime_ms", "silence_ms", "cpu",
-           "scheduler_runs", "cib_reads", "cib_writes", "processes")
+           "cpu_per_vm", "scheduler_runs", "cib_reads", "cib_writes",
+           "processes")
 
 
 class VirtualDomain:
@@ -48,6 +49,7 @@ class VirtualDomain:
         """homes: the first node of each VM."""
         self.lab, self.meter = lab, Meter(lab)
         self.homes = {f"vm{i}": node for i, node in enumerate(homes)}
+        self.idle_load = 0              # CPUs in use without a command
         self.real = list(self.homes)[:real]
         lab.lab("share", "mount")
         lab.on("n1", "crm_attribute", "-n", "load-threshold", "-v", "10000%")
@@ -107,9 +109,10 @@ class VirtualDomain:
         pass
 
     def idle(self, began, seconds=IDLE):
-        before = cpu_seconds(without_guests=True)
+        before = CpuTime()
         time.sleep(seconds)             # this is the measurement
-        return {"cpu": (cpu_seconds(True) - before) * IDLE / seconds}
+        self.idle_load = before.seconds_since() / seconds
+        return {"cpu": self.idle_load * IDLE}
 
     def status(self, began, command="crm_mon -1"):
         return {"seconds": float(self.lab.on(
@@ -161,8 +164,12 @@ class VirtualDomain:
         step = getattr(self, name)
         figures = (self.evacuate(step) if name in ("drain", "standby")
                    else self.meter.measure(step))
+        if name == "protect":
+            figures["vms"] = len(self.homes)
         if "vms" in figures:            # the sides may place them differently
             figures["per_vm"] = figures["seconds"] / figures["vms"]
+            figures["cpu_per_vm"] = (figures["cpu"] - self.idle_load *
+                                     figures["seconds"]) / figures["vms"]
         say(f"{type(self).__name__}, {name}: " + ", ".join(
             f"{key} {value:.2f}" for key, value in figures.items()))
         if timeouts := self.meter.logged("timeout"):

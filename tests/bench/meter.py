@@ -24,15 +24,23 @@ LINES = {
 }
 
 
-def cpu_seconds(without_guests=False):
-    """Of the whole machine."""
-    fields = pathlib.Path("/proc/stat").read_text().split()
-    ticks = sum(int(fields[i]) for i in (1, 2, 3, 6, 7))
-    for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):
-            if without_guests and "(qemu-system" in (text := path.read_text()):
-                ticks -= sum(map(int, text.split()[13:15]))
-    return ticks / os.sysconf("SC_CLK_TCK")
+class CpuTime:
+    """Of the whole machine, except for the guests that only keep running."""
+
+    def __init__(self):
+        fields = pathlib.Path("/proc/stat").read_text().split()
+        self.ticks = sum(int(fields[i]) for i in (1, 2, 3, 6, 7))
+        self.guests = {}
+        for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
+            with contextlib.suppress(OSError):
+                if "(qemu-system" in (text := path.read_text()):
+                    self.guests[path] = sum(map(int, text.split()[13:15]))
+
+    def seconds_since(self):
+        now = CpuTime()
+        guests = sum(now.guests[path] - self.guests[path]
+                     for path in now.guests.keys() & self.guests.keys())
+        return (now.ticks - self.ticks - guests) / os.sysconf("SC_CLK_TCK")
 
 
 class Programs(threading.Thread):
@@ -91,10 +99,10 @@ class Meter:
 
     def measure(self, step):
         """The step may return figures of its own."""
-        cpu, before = cpu_seconds(), self.programs.counts.copy()
+        cpu, before = CpuTime(), self.programs.counts.copy()
         began = time.time()
         own = step(began) or {}
-        return {"seconds": time.time() - began, "cpu": cpu_seconds() - cpu,
+        return {"seconds": time.time() - began, "cpu": cpu.seconds_since(),
                 "scheduler_runs": len(self.logged("run", began)),
                 "cib_writes": len({version for _, version
                                    in self.logged("write", began)}),
