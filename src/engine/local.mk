@@ -149,6 +149,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/outage/start-failure.h \
 	src/engine/outage/storage-wait.c \
 	src/engine/outage/storage-wait.h \
+	src/engine/record/crash-loop.c \
+	src/engine/record/crash-loop.h \
 	src/engine/record/guest-events.c \
 	src/engine/record/guest-events.h \
 	src/engine/record/transition.c \

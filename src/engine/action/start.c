@@ -16,6 +16,7 @@
 #include "engine/migrate/queue-wait.h"
 #include "engine/firmware/firmware.h"
 #include "engine/boot/watermark.h"
+#include "engine/record/crash-loop.h"
 #include "reclaim.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
@@ -371,7 +372,7 @@ start_locked(qm_engine *e, bool migrating, GError **error)
     if (running)
         return true;
     e->give_way = e->scheduled && !e->background ? start_later : NULL;
-    if (!has_turn(e, error))
+    if (!qm__crash_loop_check(e, error) || !has_turn(e, error))
         return false;
     if (qm__idle_exists(qm__engine_uuid(e))) {
         qm__idle_sync(e);

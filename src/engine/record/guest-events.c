@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include "base/cause.h"
+#include "crash-loop.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
 #include "events/event-log.h"
@@ -91,10 +92,12 @@ qm__engine_record_end(qm_engine *e, const qm_record *before,
         return;
     }
     /* A start in the background finds the record of its first attempt. */
-    if (boot ? !e->background : !was_wanted(e))
-        (void) qm__ev_post(QM_EV_VM_CRASHED, e->resource, self->name,
-                           d->row->event == QM_EVENT_POWERED_OFF ? d->next.cause
-                                                                 : NULL);
+    if (boot ? e->background : was_wanted(e))
+        return;
+    qm__crash_loop_count(e, before);
+    (void) qm__ev_post(QM_EV_VM_CRASHED, e->resource, self->name,
+                       d->row->event == QM_EVENT_POWERED_OFF ? d->next.cause
+                                                             : NULL);
 }
 
 void

@@ -198,6 +198,16 @@ class Steps:
             qemu.guest.killed.append(qemu)
             qemu.process.kill()
 
+    def do_crash(self, name, times):
+        guest = self.world.guest(name)
+        for _ in range(int(times)):
+            self.do_kill(name)
+            yield QUIET
+            yield from self.settle()
+            if not guest.runs_in:
+                raise Failure(f"{name} is not restarted")
+        self.world.events.clear()
+
     def do_boot(self, name):
         if not self.world.nodes[name].up:
             yield from self.world.boot(self.world.nodes[name])
