@@ -200,6 +200,18 @@ qm__pass_apply(qm_pass *p)
         qm__info("cannot update this node's attributes yet: %s", why->message);
 }
 
+/* The rest of the memo counts retries, which a witness does not make. */
+static void
+save_poll_time(const qm_vm_view *vm)
+{
+    qm_memo memo = qm__memo_load(vm->resource);
+    g_autoptr(GError) why = NULL;
+
+    memo.polled_at = vm->memo.polled_at;
+    if (!qm__memo_save(vm->resource, &memo, &why))
+        qm__warning("%s: %s", vm->resource, why->message);
+}
+
 void
 qm__pass_witness(qm_pass *p)
 {
@@ -211,4 +223,6 @@ qm__pass_witness(qm_pass *p)
     if (!qm__loss_report_publish(p, &why))
         qm__warning("%s", why->message);
     start_checks(p);
+    QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
+        save_poll_time(vm);
 }
