@@ -51,17 +51,16 @@ typedef struct {
 static void
 run_monitor(const char *resource)
 {
-    g_autoptr(qm_given) given = NULL;
     g_auto(GStrv) environment = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!qm__cluster_given(NULL, qm__deadline_in(CALL), NULL, &given, &why)) {
+    if (!qm__resource_environment(resource, qm__deadline_in(CALL), &environment,
+                                  &why)) {
         qm__warning("%s: it has changed, and that waits for its next "
                     "monitor: %s",
                     resource, why->message);
         return;
     }
-    environment = qm__given_environment(given, resource);
     if (environment == NULL)
         return; /* protect creates the resource with its next wave */
     environment =

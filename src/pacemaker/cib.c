@@ -100,26 +100,37 @@ qm__cluster_resources(const char *node, int64_t deadline, GPtrArray **ret,
 }
 
 bool
-qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
-                   GError **error)
+qm__resource_environment(const char *resource, int64_t deadline, GStrv *ret,
+                         GError **error)
 {
-    g_autoptr(qm_given) given = NULL;
-    g_autoptr(qm_config) config = NULL;
-    g_autoptr(qm_given) literal = NULL;
+    g_autoptr(qm_given) given = NULL, literal = NULL;
     g_autoptr(qm_cib) part = NULL;
 
     if (!qm__cib_load_resource(resource, deadline, &part, error))
         return false;
     literal = qm__given_literal(part);
-    config = qm__given_config(literal, resource);
-    if (config == NULL) {
-        if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
-            return false;
-        config = qm__given_config(given, resource);
-    }
-    if (config == NULL)
+    *ret = literal != NULL ? qm__given_environment(literal, resource) : NULL;
+    if (*ret != NULL || part->primitives == NULL)
+        return true;
+    if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
+        return false;
+    *ret = qm__given_environment(given, resource);
+    return true;
+}
+
+bool
+qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
+                   GError **error)
+{
+    g_autoptr(qm_config) config = NULL;
+    g_auto(GStrv) environment = NULL;
+
+    if (!qm__resource_environment(resource, deadline, &environment, error))
+        return false;
+    if (environment == NULL)
         return qm__fail(error, QM_ERROR_NOT_FOUND,
                         "the cluster has no resource \"%s\"", resource);
+    config = qm__config_new(environment, QM_RESKEY);
     if (!qm__config_check_vault(config, error))
         return false;
     *ret = g_steal_pointer(&config);

@@ -32,6 +32,10 @@ bool qm__status_load(int64_t deadline, qm_status **ret, GError **error);
  * @ret_cib may be NULL. */
 bool qm__cluster_given(const char *node, int64_t deadline, qm_cib **ret_cib,
                        qm_given **ret, GError **error);
+/* One VM's parameters on this node, as OCF variables, or NULL if there is no
+ * such VM.  Reads only its part of the CIB where that is enough. */
+bool qm__resource_environment(const char *resource, int64_t deadline,
+                              GStrv *ret, GError **error);
 /* The VMs in it.  Pure. */
 GPtrArray *qm__cib_vms(const qm_cib *cib, const qm_given *given);
 
