@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 """Three full hosts, under quickmig's defaults and under VirtualDomain.
 
-Most guests run only their firmware, so this times the cluster's work and not
+Most guests halt in their boot sector, so this times the cluster's work and not
 emulation.  Each step empties the fullest node.
 """
 import re
@@ -17,6 +17,9 @@ from report import ratio, table
 IDLE = 30                       # seconds: the longest period of any check
 REAL = ("--memory", "96", "--fill", "8", "--dirty", "0", "--tick", "200",
         "--verify", "1", "--live-safe")
+# Stops the timer, and halts.  Without interrupts, that would count as a crash.
+BOOT_SECTOR = bytes.fromhex("fb b030 e643 e640 e640 f4 ebfd").ljust(
+    510, b"\0") + b"\x55\xaa"
 DOMAIN = """<domain type='qemu'
 xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
 <name>{vm}</name>
@@ -64,10 +67,15 @@ class VirtualDomain:
     def write_files(self):
         live_safe = re.search("(?s)<qemu:commandline.*commandline>|$", (
             self.lab.lab("vm-xml", "x", "--memory", "32", "--live-safe")))[0]
+        sector = self.lab.dir / "boot-sector"
+        sector.write_bytes(BOOT_SECTOR)
         for number, vm in enumerate(self.homes, 1):
             path, disk = self.lab.dir / "shared" / vm, f"{SHARED}/{vm}"
             subprocess.run(["qemu-img", "create", "-qf", "raw" if vm in
                             self.real else "qcow2", path, "64M"], check=True)
+            if vm not in self.real:
+                subprocess.run(["qemu-img", "convert", "-nO", "qcow2", sector,
+                                path], check=True)
             path.with_suffix(".xml").write_text(
                 self.lab.lab("vm-xml", vm, "--disk-file", disk, *REAL)
                 if vm in self.real else DOMAIN.format(
@@ -169,7 +177,7 @@ class VirtualDomain:
         if "vms" in figures:            # the sides may place them differently
             figures["per_vm"] = figures["seconds"] / figures["vms"]
             figures["cpu_per_vm"] = (figures["cpu"] - self.idle_load *
-                                     figures["seconds"]) / figures["vms"]
+                                     figures["elapsed"]) / figures["vms"]
         say(f"{type(self).__name__}, {name}: " + ", ".join(
             f"{key} {value:.2f}" for key, value in figures.items()))
         if timeouts := self.meter.logged("timeout"):

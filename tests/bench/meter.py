@@ -102,7 +102,9 @@ class Meter:
         cpu, before = CpuTime(), self.programs.counts.copy()
         began = time.time()
         own = step(began) or {}
-        return {"seconds": time.time() - began, "cpu": cpu.seconds_since(),
+        elapsed = time.time() - began
+        return {"seconds": elapsed, "elapsed": elapsed,
+                "cpu": cpu.seconds_since(),
                 "scheduler_runs": len(self.logged("run", began)),
                 "cib_writes": len({version for _, version
                                    in self.logged("write", began)}),
