@@ -11,6 +11,7 @@ from .kernel import Failure
 # Seconds.
 FENCING_BEGINS = 15
 STORAGE_FAILOVER = 180
+LAST_STOP_WAITS = 100           # for storage: a third of its timeout
 RECOVERY = 1000                 # the longest back-off, and one start
 TIDY = 120
 
@@ -111,6 +112,12 @@ class Availability:
                                             self.is_leaving(node)):
             raise Failure(f"fencing {node.name} ends the quorum")
         self.killing(node.name)
+
+    def stopping(self, vm, node, job):
+        """A node that shuts down without storage cannot save its guests."""
+        yield job.ended, LAST_STOP_WAITS
+        if not job.ended() and node.cut and self.is_leaving(node):
+            self.killing(vm)
 
     def booting(self, guest):
         if self.active and guest.boots and guest.name not in self.may_boot:
