@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 # all: it waits for many monitors
-# timeout: 600
+# timeout: 800
 #
 # Real panics, halts and watchdogs: the guest is reported and restarted as its
 # policy says, and its memory is never saved.  A guest that is paused, reboots or
@@ -203,9 +203,25 @@ restart_on_silence() {
     retire mute
 }
 
+has_failed_to_start() { # VM NODE
+    grep -q "start of $1 failed: .*its last 5 boots" "$(log_of "$2")"
+}
+
+crash_loop() {
+    say "--- a kernel that panics at every boot"
+    MONITOR_INTERVAL=3s vm_create loop file -- "${GUEST[@]}"
+    sed 's|panic=-1|panic=0|; /<initrd>/d' "$QM_LAB_DIR/loop.xml" |
+        on n1 quickmig vault edit loop --xml -
+    on n1 crm configure location loop-home loop 1000: n1
+    on n1 crm_resource -r loop --meta -p target-role -v Started
+    LAB_POLL=2 lab_wait_until 200 has_failed_to_start loop n1 || die "it restarts without end"
+    vm_wait_node loop n2
+    retire loop
+}
+
 cluster_up 2
 node_daemons_up
-[[ $# -gt 0 ]] || set -- protected unchecked devices restart_on_silence
+[[ $# -gt 0 ]] || set -- protected unchecked devices restart_on_silence crash_loop
 for step; do $step; done
 [[ $(fence_count n1)$(fence_count n2) == 00 ]] || die "a node was fenced"
 say "ok"
