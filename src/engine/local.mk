@@ -125,6 +125,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/integrity/shared-paths.h \
 	src/engine/local.c \
 	src/engine/local.h \
+	src/engine/migrate/dead-worker.c \
+	src/engine/migrate/dead-worker.h \
 	src/engine/migrate/destination.c \
 	src/engine/migrate/direct/direct-destination.c \
 	src/engine/migrate/direct/direct-source.c \

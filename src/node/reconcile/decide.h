@@ -38,7 +38,7 @@ typedef struct {
     bool sticks; /* where it runs, even if this node becomes eligible */
     bool duplicate;
     bool obstacle;  /* this node's survey has found one */
-    bool abandoned; /* by a command that had taken it out of management */
+    bool abandoned; /* by a command or a worker that has died */
     qm_failed_start failed;
     /* From this node: */
     bool here;    /* it has a QEMU */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/each.h"
 #include "engine/action/postpone.h"
+#include "engine/migrate/dead-worker.h"
 #include "ops/protect/interrupted.h"
 #include "ops/vault/vault-move.h"
 #include "pacemaker/fail-count.h"
@@ -133,6 +134,16 @@ find_unfinished(qm_pass *p)
         if (vm->view.memo.settled != wait->failed_at)
             vm->wait = wait;
     }
+}
+
+static void
+find_dead_workers(qm_pass *p)
+{
+    g_auto(GStrv) resources = qm__dead_workers();
+
+    for (char **id = resources; *id != NULL; id++)
+        if (qm__cib_primitive(p->cib, *id) != NULL)
+            need_vm(p, *id)->view.abandoned = true;
 }
 
 /* --- the CIB ------------------------------------------------------------- */
@@ -273,6 +284,7 @@ qm__pass_observe(qm_pass *p, GError **error)
     QM_EACH (r, p->cib->primitives)
         if (r->vm)
             (void) need_vm(p, r->id);
+    find_dead_workers(p);
     if (!find_guests(p, hung != NULL, error) ||
         !qm__loss_reports_read(p, error))
         return false;

@@ -9,6 +9,8 @@
 #include "base/daemon.h"
 #include "base/log.h"
 #include "base/runtime.h"
+#include "base/strv.h"
+#include "engine/migrate/dead-worker.h"
 #include "engine/outage/start-failure.h"
 #include "node/node.h"
 #include "ops/move/move.h"
@@ -28,15 +30,21 @@
 static const qm_op_context context = {.timeout = CLI_DEFAULT_TIMEOUT,
                                       .move_timeout = -1};
 
+static qm_engine *
+new_engine(const qm_config *config, const char *action, const char *resource)
+{
+    return qm__engine_new(
+        &(qm_engine_setup){.params = qm__config_params(config),
+                           .action = action,
+                           .resource = resource,
+                           .timeout_ms = REACH_MS});
+}
+
 static void
 check_takeover(const char *resource, qm_access *ret)
 {
     g_autoptr(qm_config) config = qm__config_new(environ, PARAMETER);
-    g_autoptr(qm_engine) e =
-        qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
-                                          .action = "poll",
-                                          .resource = resource,
-                                          .timeout_ms = REACH_MS});
+    g_autoptr(qm_engine) e = new_engine(config, "poll", resource);
     g_autoptr(GError) why = NULL;
     uint64_t first, second = 0;
 
@@ -103,12 +111,30 @@ migrate(const char *resource, GError **error)
 }
 
 static bool
+recover_worker(const char *resource, GError **error)
+{
+    g_auto(GStrv) dead = qm__dead_workers();
+    g_autoptr(qm_config) config = NULL;
+    g_autoptr(qm_engine) e = NULL;
+
+    if (!qm__strv_has(dead, resource))
+        return true;
+    if (!qm__cluster_config(resource, qm__deadline_in(QM_PASS_CALL), &config,
+                            error))
+        return false;
+    e = new_engine(config, "cleanup", resource);
+    return qm__engine_open(e, error) && qm__dead_worker_clean_up(e, error);
+}
+
+static bool
 finish(const char *resource, GError **error)
 {
-    qm__notice("%s: recovering from an interrupted protect or vault move",
-               resource);
+    qm__notice(
+        "%s: recovering from an interrupted protect, vault move or migration",
+        resource);
     return qm__protect_recover(&context, resource, error) &&
-           qm__vault_move_recover(&context, resource, error);
+           qm__vault_move_recover(&context, resource, error) &&
+           recover_worker(resource, error);
 }
 
 static const struct {
