@@ -6,6 +6,7 @@
 #include "base/timeouts.h"
 #include "pacemaker/rest.h"
 #include "handover.h"
+#include "pacemaker/read-cache.h"
 #include "ops/cluster/resource-wait.h"
 #include "pacemaker/probe-history.h"
 
@@ -71,6 +72,43 @@ qm__resource_is_held(const qm_cib *cib, const char *id)
     return r != NULL && qm__cib_bool(qm__attr(r->meta, "maintenance"), false);
 }
 
+static const char *
+leaving_node(const qm_cib *cib)
+{
+    QM_EACH (n, cib->states) {
+        const char *since = qm__attr(n->attributes, "shutdown");
+
+        if (n->online && since != NULL && !qm__same(since, "0"))
+            return n->name;
+    }
+    return NULL;
+}
+
+/* A node that shuts down leaves at once if its VMs become unmanaged, and
+ * neither migrates nor saves them. */
+static bool
+await_shutdowns(const qm_op_context *ctx, int64_t deadline, GError **error)
+{
+    for (bool first = true;; first = false) {
+        g_autoptr(qm_cib) cib = NULL;
+        const char *node;
+
+        qm__read_cache_flush();
+        if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+            return false;
+        if ((node = leaving_node(cib)) == NULL)
+            return true;
+        if (qm__passed(deadline))
+            return qm__refuse(
+                error,
+                "%s is shutting down: repeat the command when it has left",
+                node);
+        if (first)
+            qm__op_progress(ctx, "Waiting for %s to shut down", node);
+        g_usleep(QM_S);
+    }
+}
+
 /* Pacemaker never becomes idle while it misses a guest that it may not start,
  * so a repeated command does not wait for that. */
 bool
@@ -83,7 +121,10 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
         return false;
     if (qm__resource_is_held(cib, id))
         return true;
-    if (!qm__resource_set(id, true, "maintenance", "true", error))
+    /* Other work ends first, so that the VM is unmanaged only briefly. */
+    if (!qm__cluster_await_rest(deadline, error) ||
+        !await_shutdowns(ctx, deadline, error) ||
+        !qm__resource_set(id, true, "maintenance", "true", error))
         return false;
     if (qm__cluster_await_rest(deadline, error))
         return true;
@@ -139,7 +180,8 @@ qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
     g_autoptr(GError) why = NULL;
     bool ok;
 
-    if (node != NULL && !calm_others(error))
+    if (node != NULL &&
+        (!await_shutdowns(ctx, deadline, error) || !calm_others(error)))
         return false;
     ok =
         qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&

@@ -19,6 +19,8 @@ COLD_COMMANDS = "poweroff", "shutdown", "reboot"
 LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
              "//nvpair[@name='terminate' or @name='is-managed' or "
              "@name='maintenance' or @name='quickmig-vault-mover']")
+UNMANAGED = ("(//primitive[@id=$id] | //rsc_defaults)//nvpair["
+             "@name='is-managed' or @name='maintenance']")
 # These keep no VM down, and stay if their command was killed or timed out.
 OF_COMMANDS = ("//rsc_location[starts-with(@id, 'cli-')] | "
                "//*[contains(@id, '-reboot-')]")
@@ -112,6 +114,13 @@ class Availability:
                                             self.is_leaving(node)):
             raise Failure(f"fencing {node.name} ends the quorum")
         self.killing(node.name)
+
+    def leaving(self, node):
+        """Pacemaker does not stop what is unmanaged at that moment."""
+        for qemu in self.world.libvirt[node.name].active.values():
+            if not self.is_protected(qemu.name) or self.cib.root.xpath(
+                    UNMANAGED, id=qemu.name):
+                self.killing(qemu.name)
 
     def stopping(self, vm, node, job):
         """A node that shuts down without storage cannot save its guests."""

@@ -140,6 +140,8 @@ class Steps:
         xml = Path(SHARED, f"{name}.xml").read_text()
         host.virDomainDefineXML(None, xml)
         yield from host.virDomainCreateXML(None, xml, 0)
+        if self.world.availability.is_leaving(self.world.nodes[node]):
+            self.world.availability.killing(name)
         self.world.events.clear()
 
     def do_domains(self, count, node):
@@ -214,6 +216,7 @@ class Steps:
 
     def do_leave(self, name):
         if self.world.nodes[name].up:
+            self.world.availability.leaving(self.world.nodes[name])
             self.cib.set_attribute(self.world.nodes[name], "shutdown",
                                    str(int(self.world.kernel.wall)))
 
