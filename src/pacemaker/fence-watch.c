@@ -26,21 +26,35 @@
 #define AGAIN      (2 * QM_S)        /* while there is no fencer */
 #define CALL_LIMIT (5 * QM_S)
 
+static GQueue fenced; /* names of nodes that are still to be recorded */
+
 static void
 on_fenced(stonith_t *fencer, stonith_event_t *event)
 {
-    g_autoptr(GError) why = NULL;
+    if (event->result == pcmk_ok && event->target != NULL &&
+        (g_strcmp0(event->action, "off") == 0 ||
+         g_strcmp0(event->action, "reboot") == 0))
+        g_queue_push_tail(&fenced, g_strdup(event->target));
+}
 
-    if (event->result != pcmk_ok || event->target == NULL ||
-        (g_strcmp0(event->action, "off") != 0 &&
-         g_strcmp0(event->action, "reboot") != 0))
-        return;
-    if (qm__cluster_note_fencing(event->target, qm__deadline_in(CALL_LIMIT),
-                                 &why))
-        qm__notice("%s was fenced: recorded", event->target);
-    else
-        qm__warning("%s was fenced, but that could not be recorded: %s",
-                    event->target, why->message);
+/* stonith_dispatch() spins for ever on a closed connection.  So it never gets
+ * one, and nothing slow runs inside it. */
+static bool
+dispatch(stonith_t *fencer, int events)
+{
+    bool connected = events == POLLIN && stonith_dispatch(fencer);
+
+    while (!g_queue_is_empty(&fenced)) {
+        g_autofree char *node = g_queue_pop_head(&fenced);
+        g_autoptr(GError) why = NULL;
+
+        if (qm__cluster_note_fencing(node, qm__deadline_in(CALL_LIMIT), &why))
+            qm__notice("%s was fenced: recorded", node);
+        else
+            qm__warning("%s was fenced, but that could not be recorded: %s",
+                        node, why->message);
+    }
+    return connected;
 }
 
 static void
@@ -56,7 +70,7 @@ look(void)
 static void
 listen_to(stonith_t *fencer, int fd, int wake)
 {
-    struct pollfd p[] = {{.fd = fd, .events = POLLIN},
+    struct pollfd p[] = {{.fd = fd, .events = POLLIN | POLLRDHUP},
                          {.fd = wake, .events = POLLIN}};
     uint64_t times;
     int n;
@@ -66,7 +80,7 @@ listen_to(stonith_t *fencer, int fd, int wake)
         n = poll(p, G_N_ELEMENTS(p), LOOK_MS);
         if (n < 0 && errno != EINTR)
             return;
-        if (n > 0 && p[0].revents != 0 && !stonith_dispatch(fencer))
+        if (n > 0 && p[0].revents != 0 && !dispatch(fencer, p[0].revents))
             return;
         if (n > 0 && p[1].revents != 0)
             (void) !read(wake, &times, sizeof times); /* only that it was */

@@ -1,0 +1,33 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# extended
+# timeout: 200
+#
+# quickmigd still records fencing events after Pacemaker's fencer has crashed.
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+
+fencer() {
+    on n1 pidof -s pacemaker-fenced
+}
+
+# libqb names a connection's buffers after both processes.
+is_connected() { # FORMER-FENCER
+    local pid
+    pid=$(fencer) && [[ $pid != "$1" ]] &&
+        on n1 grep -q "/qb-$pid-" "/proc/$(on n1 pgrep -ox quickmigd)/maps"
+}
+
+cluster_up 2
+node_daemons_up
+lab_wait_until 30 is_connected none || die "quickmigd does not connect to the fencer"
+former=$(fencer)
+on n1 kill -KILL "$former"
+lab_wait_until 30 is_connected "$former" || die "quickmigd does not reconnect"
+cluster_idle
+lab kill n2
+lab_wait_until 90 log_count_exceeds n1 'n2 was fenced: recorded' 0 ||
+    die "the fencing is not recorded"
+say "ok"
