@@ -207,6 +207,29 @@ brief_status_fits(void **state)
     assert_ptr_equal(strstr(out->str, "filer"), g_strrstr(out->str, "filer"));
 }
 
+static void
+earlier_fencing_failures(void **state)
+{
+    const int64_t then = INT64_C(1798871568) * G_USEC_PER_SEC;
+    const int64_t later = then + G_USEC_PER_SEC;
+    g_autoptr(qm_status) s = NULL;
+
+    assert_true(
+        qm__status_parse("<pacemaker-result><fence_history>"
+                         "<fence_event target='n1' status='failed' "
+                         "completed='2027-01-02 06:32:48Z'/>"
+                         "<fence_event target='n2' status='failed' "
+                         "completed='2027-01-02 07:32:48.333000 +01:00'/>"
+                         "<fence_event target='n3' status='failed'/>"
+                         "</fence_history></pacemaker-result>",
+                         &s, NULL));
+    assert_true(qm__fencing_failed_since(s, "n1", then));
+    assert_true(qm__fencing_failed_since(s, "n2", then));
+    assert_false(qm__fencing_failed_since(s, "n1", later));
+    assert_false(qm__fencing_failed_since(s, "n2", later));
+    assert_true(qm__fencing_failed_since(s, "n3", later));
+}
+
 int
 main(void)
 {
@@ -215,6 +238,7 @@ main(void)
         cmocka_unit_test(boots),
         cmocka_unit_test(in_a_cluster),
         cmocka_unit_test(what_helps),
+        cmocka_unit_test(earlier_fencing_failures),
         cmocka_unit_test(brief_status_names_nodes),
         cmocka_unit_test(brief_status_fits),
     };

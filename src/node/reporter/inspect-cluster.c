@@ -123,13 +123,15 @@ inspect_node(round_state *r, const qm_status_node *n)
 {
     qm_inspection *in = r->in;
     int64_t left = left_at(in, n);
-    bool unfenceable =
-        n->unclean && qm__cannot_fence(r->snapshot.monitor, n->name);
+    bool overdue = n->unclean && g_get_real_time() - left > UNFENCED;
+    /* The history also has the failures of earlier outages. */
+    bool unfenceable = n->unclean && qm__fencing_failed_since(
+                                         r->snapshot.monitor, n->name,
+                                         overdue ? 0 : left - SAME_FENCING);
 
     if (record_fencing(in, n, left)) {
         r->starting = true;
-    } else if (unfenceable ||
-               (n->unclean && g_get_real_time() - left > UNFENCED)) {
+    } else if (unfenceable || overdue) {
         g_autofree char *fix = qm__fencing_fix(n->name, true);
         g_autofree char *text =
             g_strconcat("its VMs stay down; to boot them: ", fix, NULL);

@@ -81,13 +81,14 @@ read_resources(qm_status *s, xmlNode *n, const qm_status_rsc *parent)
             read_resources(s, child, parent);
 }
 
-static void
+static qm_status_fact *
 add_fact(qm_status *s, qm_status_fact_kind kind, const char *id,
          const char *resource, const char *node)
 {
     qm_status_fact *fact = QM_APPEND(s->arena, s->facts);
 
-    *fact = (qm_status_fact){NULL, kind, id, resource, node};
+    *fact = (qm_status_fact){NULL, kind, id, resource, node, NULL};
+    return fact;
 }
 
 static void
@@ -113,7 +114,8 @@ read_facts(qm_status *s, xmlNode *root)
                      qm__walk_has(n, "status", "failed")
                          ? QM_STATUS_FENCING_FAILED
                          : QM_STATUS_FENCED,
-                     NULL, NULL, TEXT(n, "target"));
+                     NULL, NULL, TEXT(n, "target"))
+                ->completed = TEXT(n, "completed");
 }
 
 static void
@@ -203,13 +205,35 @@ qm__status_runs_on(const qm_status_rsc *r, const char *node)
     return false;
 }
 
+/* @text: "2027-01-02 06:32:48Z", or with " +01:00". */
+static bool
+is_before(const char *text, int64_t time_us)
+{
+    g_auto(GStrv) words = g_strsplit(text != NULL ? text : "", " ", 3);
+    g_autofree char *iso =
+        g_strv_length(words) >= 2
+            ? g_strconcat(words[0], "T", words[1], words[2], NULL)
+            : NULL;
+    g_autoptr(GDateTime) time =
+        iso != NULL ? g_date_time_new_from_iso8601(iso, NULL) : NULL;
+
+    return time != NULL && g_date_time_to_unix(time) < time_us / G_USEC_PER_SEC;
+}
+
 bool
-qm__cannot_fence(const qm_status *s, const char *node)
+qm__fencing_failed_since(const qm_status *s, const char *node, int64_t since_us)
 {
     QM_EACH (f, s->facts)
         if ((f->kind == QM_STATUS_FENCED ||
              f->kind == QM_STATUS_FENCING_FAILED) &&
             qm__same(f->node, node))
-            return f->kind == QM_STATUS_FENCING_FAILED;
+            return f->kind == QM_STATUS_FENCING_FAILED &&
+                   !is_before(f->completed, since_us);
     return false;
+}
+
+bool
+qm__cannot_fence(const qm_status *s, const char *node)
+{
+    return qm__fencing_failed_since(s, node, 0);
 }

@@ -46,6 +46,7 @@ typedef struct qm_status_fact {
     const struct qm_status_fact *next;
     qm_status_fact_kind kind;
     const char *id, *resource, *node;
+    const char *completed; /* of a fencing */
 } qm_status_fact;
 
 typedef struct {
@@ -73,5 +74,8 @@ const qm_status_rsc *qm__status_primitive(const qm_status *s, const char *id);
 bool qm__status_runs_on(const qm_status_rsc *r, const char *node);
 /* Has the last attempt to fence @node failed? */
 bool qm__cannot_fence(const qm_status *s, const char *node);
+/* The same, but not if it is known to have ended before @since_us. */
+bool qm__fencing_failed_since(const qm_status *s, const char *node,
+                              int64_t since_us);
 
 #endif
