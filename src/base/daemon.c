@@ -16,9 +16,8 @@ static bool
 is_held(const char *lock)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), lock, NULL);
-    pid_t holder;
 
-    return qm__lock_holder(path, &holder, NULL) && holder != 0;
+    return qm__lock_is_held(path);
 }
 
 bool

@@ -320,6 +320,14 @@ qm__lock_holder(const char *path, pid_t *ret_pid, GError **error)
     return true;
 }
 
+bool
+qm__lock_is_held(const char *path)
+{
+    pid_t holder;
+
+    return qm__lock_holder(path, &holder, NULL) && holder != 0;
+}
+
 /* --- small files --- */
 
 /* Caller holds the VM's lock, so the temporary name is ours. */

@@ -70,6 +70,8 @@ void qm__lock_release(qm_lock *lock);
 /* Looks, and takes nothing: nobody else finds it held meanwhile.
  * @ret_pid: 0: it is free; -1: held by one that has not said yet who it is. */
 bool qm__lock_holder(const char *path, pid_t *ret_pid, GError **error);
+/* False also if that cannot be found out. */
+bool qm__lock_is_held(const char *path);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_lock, qm__lock_release)
 
 /* The marker "an action is under way": set before the first side effect,

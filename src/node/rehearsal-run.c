@@ -190,9 +190,8 @@ is_busy(void)
 
     QM_EACH_FILE (uuid, dir) {
         g_autofree char *lock = g_build_filename(dir, uuid, "lock", NULL);
-        pid_t holder;
 
-        if (qm__lock_holder(lock, &holder, NULL) && holder != 0)
+        if (qm__lock_is_held(lock))
             return true;
     }
     return false;

@@ -113,9 +113,8 @@ is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
     g_autofree char *recorded = qm__note_read(uuid, QM_NOTE_SUMMARY);
     g_autofree char *lock = qm__vm_path(uuid, "lock");
     bool first = last->summary[0] == '\0', changed;
-    pid_t holder = 0;
 
-    if (now == NULL || (qm__lock_holder(lock, &holder, NULL) && holder != 0))
+    if (now == NULL || qm__lock_is_held(lock))
         return false;
     if (qm__data_job_is_orphaned(uuid))
         now[0] = '!'; /* differs from any recorded summary */

@@ -150,9 +150,8 @@ bool
 qm__task_is_running(qm_task task, const char *resource)
 {
     g_autofree char *path = qm__memory_path(resource, tasks[task].name);
-    pid_t holder;
 
-    return qm__lock_holder(path, &holder, NULL) && holder != 0;
+    return qm__lock_is_held(path);
 }
 
 bool
