@@ -98,6 +98,8 @@ await_shutdowns(const qm_op_context *ctx, int64_t deadline, GError **error)
             return false;
         if ((node = leaving_node(cib)) == NULL)
             return true;
+        if (qm__op_cancelled(ctx))
+            return qm__fail(error, QM_ERROR_CANCELLED, "interrupted");
         if (qm__passed(deadline))
             return qm__refuse(
                 error,
