@@ -49,7 +49,7 @@ qm__reconcile_requested(void)
 }
 
 static int64_t
-rush_end(const char *path)
+read_time(const char *path)
 {
     g_autofree char *text = NULL;
 
@@ -65,7 +65,7 @@ qm__rush_note(int64_t time)
     int64_t end = qm__deadline_in(time);
     g_autofree char *text = g_strdup_printf("%" PRIi64, end);
 
-    if (end > rush_end(path) + QM_S / 2)
+    if (end > read_time(path) + QM_S / 2)
         (void) g_file_set_contents(path, text, -1,
                                    NULL); /* else nobody waits */
 }
@@ -75,5 +75,30 @@ qm__rush_lasts(void)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), RUSH, NULL);
 
-    return !qm__passed(rush_end(path));
+    return !qm__passed(read_time(path));
+}
+
+static char *
+departure_path(const char *node)
+{
+    g_autofree char *name = g_uri_escape_string(node, NULL, FALSE);
+
+    return g_strdup_printf("%s/left-%s", qm__run_dir(), name);
+}
+
+void
+qm__departure_note(const char *node, int64_t time_us)
+{
+    g_autofree char *path = departure_path(node);
+    g_autofree char *text = g_strdup_printf("%" PRIi64, time_us);
+
+    (void) g_file_set_contents(path, text, -1, NULL); /* else it is unknown */
+}
+
+int64_t
+qm__departure_time(const char *node)
+{
+    g_autofree char *path = departure_path(node);
+
+    return read_time(path);
 }

@@ -27,4 +27,9 @@ void qm__rush_note(int64_t time);
 bool qm__rush_lasts(void);
 #define QM_RUSH_TIME (3 * QM_S)
 
+/* When this node last lost @node, which Pacemaker 2.1 does not record.
+ * Wall-clock time; 0: unknown. */
+void qm__departure_note(const char *node, int64_t time_us);
+int64_t qm__departure_time(const char *node);
+
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "rating/capacity.h"
 #include "doctor.h"
+#include "pacemaker/failover.h"
 
 #define CLUSTER     "cluster"
 #define SLOW_TO_SEE 30000 /* ms: a dead node should be noticed sooner */

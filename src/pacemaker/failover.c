@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "failover.h"
 #include "internal.h"
@@ -55,6 +56,22 @@ qm__node_wants_fencing(const char *node, int64_t deadline)
 
     return qm__cib_load(deadline, &cib, NULL) &&
            qm__own_fencing_is_requested(cib, node);
+}
+
+bool
+qm__fencing_fails(const qm_status *s, const char *node, int64_t left_us)
+{
+    /* Later any failure counts, so that a wrong clock cannot hide one. */
+    bool overdue = g_get_real_time() - left_us > QM_FENCING_OVERDUE;
+
+    return qm__fencing_failed_since(s, node,
+                                    overdue ? 0 : left_us - QM_CLOCK_TOLERANCE);
+}
+
+bool
+qm__cannot_fence(const qm_status *s, const char *node)
+{
+    return qm__fencing_fails(s, node, qm__departure_time(node));
 }
 
 bool

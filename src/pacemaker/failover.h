@@ -8,7 +8,9 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
+#include "base/timeouts.h"
 #include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 /* CANCELLED: a node has failed and is not fenced yet, or a running VM that
  * no constraint ties to @own has failed.  true also when Pacemaker does not
@@ -22,5 +24,14 @@ bool qm__own_fencing_request(bool wanted, int64_t deadline, GError **error);
 
 /* Has its quickmigd requested that?  False if the CIB cannot be read. */
 bool qm__node_wants_fencing(const char *node, int64_t deadline);
+
+#define QM_FENCING_OVERDUE (60 * QM_S) /* after a node has left */
+#define QM_CLOCK_TOLERANCE (5 * QM_S)  /* between nodes */
+
+/* Has the last attempt to fence @node failed?  Pacemaker's history also has the
+ * failures from before it left at @left_us (0: unknown); they do not count. */
+bool qm__fencing_fails(const qm_status *s, const char *node, int64_t left_us);
+/* The same, with the time that this node has recorded. */
+bool qm__cannot_fence(const qm_status *s, const char *node);
 
 #endif

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include "base/each.h"
+#include "pacemaker/failover.h"
 #include "pacemaker/quorum.h"
 #include "pacemaker/simulate/simulation.h"
 #include "pass.h"

@@ -9,6 +9,7 @@
 #include "inspection.h"
 #include "ops/diagnose/cluster-status.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/failover.h"
 #include "pacemaker/fence-devices.h"
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
@@ -16,10 +17,8 @@
 #define PERIOD       (15 * QM_S)
 #define CALL_S       10
 #define ALL_FENCINGS (600 * QM_S) /* else only of nodes that have left */
-#define SAME_FENCING (5 * QM_S)   /* by different nodes' clocks */
 #define ALERT        (20 * QM_S)  /* after a node has left */
 /* How long a state must last: */
-#define UNFENCED    (60 * QM_S)
 #define NO_QUORUM   (10 * QM_S)
 #define DOWN        (10 * QM_S)
 #define UNPROTECTED (45 * QM_S)
@@ -67,7 +66,7 @@ new_fencing(const qm_inspection *in, const char *node)
                                &pending, NULL); /* or in the next round */
     QM_EACH_IN (const qm_ev, ev, in->log)
         if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
-            ev->time_us + SAME_FENCING >= fenced_us)
+            ev->time_us + QM_CLOCK_TOLERANCE >= fenced_us)
             return 0;
     return fenced_us > MAX(in->began_us - ALERT,
                            g_get_real_time() - 2 * ALL_FENCINGS)
@@ -94,7 +93,7 @@ left_at(qm_inspection *in, const qm_status_node *n)
     if (n->unclean || now - left < ALERT) {
         g_hash_table_insert(in->left, g_strdup(n->name),
                             g_memdup2(&left, sizeof left));
-        qm__inspect_again_in(in, now - left < UNFENCED ? 0 : PERIOD);
+        qm__inspect_again_in(in, now - left < QM_FENCING_OVERDUE ? 0 : PERIOD);
     } else {
         g_hash_table_remove(in->left, n->name);
     }
@@ -123,11 +122,9 @@ inspect_node(round_state *r, const qm_status_node *n)
 {
     qm_inspection *in = r->in;
     int64_t left = left_at(in, n);
-    bool overdue = n->unclean && g_get_real_time() - left > UNFENCED;
-    /* The history also has the failures of earlier outages. */
-    bool unfenceable = n->unclean && qm__fencing_failed_since(
-                                         r->snapshot.monitor, n->name,
-                                         overdue ? 0 : left - SAME_FENCING);
+    bool overdue = n->unclean && g_get_real_time() - left > QM_FENCING_OVERDUE;
+    bool unfenceable =
+        n->unclean && qm__fencing_fails(r->snapshot.monitor, n->name, left);
 
     if (record_fencing(in, n, left)) {
         r->starting = true;

@@ -161,6 +161,7 @@ on_left(void *opaque, const qm_mesh_peer *peer)
         g_get_real_time() - MIN(r->token, qm__now() - peer->heard_at);
 
     qm__ops_import(peer->name, "");
+    qm__departure_note(peer->name, time);
     g_hash_table_insert(r->left, g_strdup(peer->name),
                         g_memdup2(&time, sizeof time));
     r->cib_read_at = 0;

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "blocker.h"
+#include "pacemaker/failover.h"
 
 qm_blocker *
 qm__blocker_new(qm_blocker_kind kind, char *text, char *fix)

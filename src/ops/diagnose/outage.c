@@ -7,6 +7,7 @@
 #include "base/reason.h"
 #include "pacemaker/cluster.h"
 #include "outage.h"
+#include "pacemaker/failover.h"
 #include "pacemaker/rest.h"
 
 /* --- Pacemaker ----------------------------------------------------------- */

@@ -231,9 +231,3 @@ qm__fencing_failed_since(const qm_status *s, const char *node, int64_t since_us)
                    !is_before(f->completed, since_us);
     return false;
 }
-
-bool
-qm__cannot_fence(const qm_status *s, const char *node)
-{
-    return qm__fencing_failed_since(s, node, 0);
-}
