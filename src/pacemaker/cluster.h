@@ -72,6 +72,9 @@ bool qm__cluster_note_boots(int64_t deadline, GError **error);
  * more. */
 bool
 qm__cluster_note_fencing(const char *node, int64_t deadline, GError **error);
+/* The last such fencing.  @ret_fenced_us: 0: none. */
+void
+qm__noted_fencing(const char *node, int64_t *ret_fenced_us, uint8_t *ret_boot);
 
 /* Tells the others this node's boot, once a boot.  Before the first start. */
 bool qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error);

@@ -61,12 +61,10 @@ qm_status *qm__status_of_element(xmlNode *root);
 bool qm__cluster_member_until(qm_cluster *c, uint32_t node_id, int64_t deadline,
                               bool *ret_member, GError **error);
 
-/* cluster-noted.c.  @ret_fenced_us: 0: none. */
+/* cluster-noted.c */
 /* Pure: can a fencing that ended then have ended this boot, as its node has
  * published it, and not the one before? */
 bool qm__noted_ends(const char *boot_value, int64_t fenced_us);
-void
-qm__noted_fencing(const char *node, int64_t *ret_fenced_us, uint8_t *ret_boot);
 
 /* cluster-attributes.c */
 /* What every node that is up says of its boot: name to value, unref it. */

@@ -55,21 +55,27 @@ is_idle(round_state *r)
 
 /* --- nodes --------------------------------------------------------------- */
 
-/* 0: there is none that the log lacks. */
+/* 0: there is none that the log lacks.  Those from before the log began are no
+ * news.  Pacemaker's history ends with the last node, but quickmigd's note
+ * survives that. */
 static int64_t
 new_fencing(const qm_inspection *in, const char *node)
 {
-    int64_t fenced_us = 0;
+    int64_t fenced_us = 0, noted_us, since = in->began_us - ALERT;
+    uint8_t boot[QM_UUID_LEN];
     bool pending;
 
     (void) qm__fencing_history(node, qm__op_deadline(&context), &fenced_us,
                                &pending, NULL); /* or in the next round */
-    QM_EACH_IN (const qm_ev, ev, in->log)
+    qm__noted_fencing(node, &noted_us, boot);
+    fenced_us = MAX(fenced_us, noted_us);
+    QM_EACH_IN (const qm_ev, ev, in->log) {
         if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
             ev->time_us + QM_CLOCK_TOLERANCE >= fenced_us)
             return 0;
-    return fenced_us > MAX(in->began_us - ALERT,
-                           g_get_real_time() - 2 * ALL_FENCINGS)
+        since = MIN(since, ev->time_us);
+    }
+    return fenced_us > MAX(since, g_get_real_time() - 2 * ALL_FENCINGS)
                ? fenced_us
                : 0;
 }
