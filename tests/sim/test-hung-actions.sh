@@ -3,4 +3,4 @@
 # Copyright (C) 2026 the quickmig authors
 # timeout: 600
 # extended
-exec "$(dirname "$0")/run" hung-actions
+exec "$(dirname "$0")/run" hung-actions arrivals

@@ -17,6 +17,7 @@
 #include "base/crash.h"
 #include "base/fail.h"
 #include "base/poll-interval.h"
+#include "base/share.h"
 #include "base/urgent.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/access/file/nfs-unblock.h"
@@ -27,6 +28,7 @@
 #include "engine/state/worker.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
+#include "engine/give-way.h"
 #include "transport.h"
 
 #define LOCK_AT_MOST   (5 * QM_S)
@@ -420,13 +422,33 @@ unbar(qm_engine *e)
 }
 
 static bool
+outage_lasts(int64_t silence)
+{
+    return silence > QM_OUTAGE_PATIENCE;
+}
+
+/* The memory is still on the source or in the vault.  A QEMU that waited here
+ * for a file server would postpone the stop, and so keep the VM from running
+ * elsewhere. */
+static bool
+load_image(receiver *r, qm_load *load, GError **error)
+{
+    bool ok;
+
+    qm__share_give_up_if(outage_lasts);
+    ok = qm__receive_prepare(r->e, r->offer, error) && follow(r, load, error);
+    if (ok)
+        qm__share_give_up_if(NULL);
+    return ok;
+}
+
+static bool
 receive_image(receiver *r, qm_load *load, GError **error)
 {
     qm_engine *e = r->e;
 
     /* From the mark on a stop or start has to find out how far it came. */
-    if (!qm__receive_prepare(e, r->offer, error) || !follow(r, load, error) ||
-        !qm__engine_mark(e, error)) {
+    if (!load_image(r, load, error) || !qm__engine_mark(e, error)) {
         qm__receive_drop(e, *error);
         return false;
     }

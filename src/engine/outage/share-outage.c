@@ -116,9 +116,9 @@ qm__outage_of_vm(const uint8_t *uuid, const char *vault)
 
 /* QEMU also writes logs and backups, and a definition also has CD-ROMs. */
 qm_mount *
-qm__outage_of_disks(const uint8_t *uuid, const char *vault)
+qm__outage_of_disks(const uint8_t *uuid, const char *vault, bool arriving)
 {
-    g_autoptr(qm_mount) written = find_for_guest(uuid, true, outage_at);
+    g_autoptr(qm_mount) written = find_for_guest(uuid, !arriving, outage_at);
 
     return written != NULL || qm__vm_is_exiting(uuid)
                ? find_for_definition(vault, outage_at)

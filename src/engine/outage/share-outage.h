@@ -15,8 +15,10 @@
 qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 /* Among those, its @vault, and the disks of its definition. */
 qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
-/* Among the disks that the running guest writes to. */
-qm_mount *qm__outage_of_disks(const uint8_t *uuid, const char *vault);
+/* Among the disks that the running guest writes to.  @arriving: QEMU has not
+ * opened them for writing yet. */
+qm_mount *
+qm__outage_of_disks(const uint8_t *uuid, const char *vault, bool arriving);
 /* Among all mounts: any of them can block libvirtd. */
 qm_mount *qm__outage_of_node(void);
 /* One that responds, but has no space for the guest's writes. */

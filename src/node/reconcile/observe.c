@@ -85,10 +85,10 @@ add_guest(qm_pass *p, const uint8_t *uuid, bool any_outage)
 
     if (qm__local_find_vm(uuid, &note) && note.resource != NULL)
         vm = g_hash_table_lookup(p->by_id, note.resource);
-    /* Generation 0: the guest is still arriving, so it belongs elsewhere. */
-    if (vm != NULL && !vm->view.here && note.generation != 0) {
-        vm->view.here = true;
+    if (vm != NULL && !vm->view.here) {
+        vm->view.here = note.generation != 0; /* else see claim_arrivals() */
         vm->view.suspect = is_suspect(&note, any_outage);
+        qm__local_clear(&vm->note);
         vm->note = note;
         note = (qm_local){0};
     }
@@ -238,6 +238,31 @@ take_status(const qm_pass *p, qm_vm_view *v)
               (r->nodes == NULL || r->nodes->next == NULL);
 }
 
+static bool
+need_status(qm_pass *p, GError **error)
+{
+    return p->status != NULL ||
+           qm__status_load(qm__deadline_in(QM_PASS_CALL), &p->status, error);
+}
+
+/* A guest that is still arriving belongs to its source, until Pacemaker starts
+ * it here.  From then on, only a failover lets it run on another node. */
+static bool
+claim_arrivals(qm_pass *p, GError **error)
+{
+    QM_EACH_IN (qm_vm_view, v, p->node.vms) {
+        const qm_status_rsc *r;
+
+        if (v->here || !v->suspect)
+            continue;
+        if (!need_status(p, error))
+            return false;
+        r = qm__status_primitive(p->status, v->resource);
+        v->here = r != NULL && qm__status_runs_on(r, p->self.name);
+    }
+    return true;
+}
+
 /* Only the scheduler can evaluate parameters, so that waits for a loss.  Until
  * then, all guests are watched if any has the parameter. */
 static bool
@@ -285,7 +310,7 @@ qm__pass_observe(qm_pass *p, GError **error)
         if (r->vm)
             (void) need_vm(p, r->id);
     find_dead_workers(p);
-    if (!find_guests(p, hung != NULL, error) ||
+    if (!find_guests(p, hung != NULL, error) || !claim_arrivals(p, error) ||
         !qm__loss_reports_read(p, error))
         return false;
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
@@ -295,8 +320,7 @@ qm__pass_observe(qm_pass *p, GError **error)
         return false;
     if (!busy && p->node.fence == QM_FENCE_NO)
         return true;
-    if (!qm__status_load(qm__deadline_in(QM_PASS_CALL), &p->status, error) ||
-        !qm__pass_find_destinations(p, error))
+    if (!need_status(p, error) || !qm__pass_find_destinations(p, error))
         return false;
     QM_EACH_IN (qm_vm_view, v, p->node.vms)
         take_status(p, v);

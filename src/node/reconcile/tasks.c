@@ -71,13 +71,13 @@ check(const char *resource, GError **error)
 
     (void) alarm(CHECK_LIMIT_S);
     if (qm__local_find(resource, &vault, NULL) && vault != NULL &&
-        qm__local_read(vault, &note, NULL) && note.generation != 0 &&
+        qm__local_read(vault, &note, NULL) &&
         (qm__vm_started(note.uuid) != 0 || qm__vm_is_exiting(note.uuid))) {
         now.generation = note.generation;
         now.loss = qm__disks_loss(&note, vault, &now.silent);
-    } else {
-        check_takeover(resource, &now);
     }
+    if (now.generation == 0 && now.loss == QM_LOSS_NONE)
+        check_takeover(resource, &now);
     now.checked_at = qm__now();
     same = now.loss == last.loss && now.reachable == last.reachable;
     now.since = same && now.generation == last.generation && last.since != 0 &&

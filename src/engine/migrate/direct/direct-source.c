@@ -33,6 +33,7 @@
 #define ABORT_EVERY     (200 * QM_MS)
 #define QUIET           (500 * QM_MS) /* no polling at the start of the pause */
 #define STALLED         (30 * QM_S)   /* no memory has gone out for so long */
+#define SILENT          (15 * QM_S)   /* no word from the destination */
 #define CALL_ENDS       (5 * QM_S)    /* after the commit */
 /* A few more short passes cost less than sending their pages during the pause.
  */
@@ -267,12 +268,25 @@ look_at_copy(migration *m, GError **error)
                     STALLED / QM_S);
 }
 
+/* Its worker reports only while it can read the vault.  Without that, the
+ * destination could not resume the only copy of the guest's memory. */
+static bool
+check_destination(const migration *m, GError **error)
+{
+    int64_t age;
+
+    return m->state.paused_at != 0 ||
+           qm__hints_other(m->e->hints, &age) == NULL || age <= SILENT ||
+           qm__transport_not_ready(m->e, "it has stopped responding", error);
+}
+
 static bool
 look(migration *m, GError **error)
 {
     qm_engine *e = m->e;
 
-    if (!qm__hints_check(e->hints, error) || !look_at_copy(m, error))
+    if (!qm__hints_check(e->hints, error) || !look_at_copy(m, error) ||
+        !check_destination(m, error))
         return false;
     if (qm__passed(m->deadline)) {
         m->lost = true;
