@@ -138,7 +138,7 @@ start_by(qm_agent *a, bool (*start)(qm_engine *, GError **), GError **error)
 
     if (qm__is_later() && !qm__wait_for_start(a, error))
         return false;
-    if (start(a->engine, &why))
+    if (qm__start_watched(a, start, &why))
         return true;
     if (!qm__engine_has(a->engine, QM_ENGINE_TOO_LATE) || qm__is_later())
         return qm__propagate(error, &why);

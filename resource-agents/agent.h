@@ -93,4 +93,9 @@ void qm__stop_params_release(const qm_agent *agent, char *const *environment,
 /* run.c: one action with this environment; what main() does. */
 ocf_code qm__agent_run(const char *action, char *const *environment);
 
+/* hung-start.c.  Calls @start.  Ends the process if that waits for a file
+ * server while a failover waits for it. */
+bool qm__start_watched(qm_agent *a, bool (*start)(qm_engine *, GError **),
+                       GError **error);
+
 #endif

@@ -9,6 +9,7 @@ resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/actions.c \
 	resource-agents/agent.h \
 	resource-agents/failure.c \
+	resource-agents/hung-start.c \
 	resource-agents/later.c \
 	resource-agents/metadata.c \
 	resource-agents/monitors.h \
