@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 1800
+# timeout: 2400
 # all: each case takes minutes; sim/scenarios has the decisions
 #
 # on_storage_loss=failover with the default delay, on files, LUNs, block devices and RBD.
@@ -30,14 +30,14 @@ run_on_n1() { # VM
     vm_remember "$1"
 }
 
-has_booted_on_n2() { # VM
-    [[ $(log_count n2 "$1.*cold boot") -gt 0 ]]
+has_started_on_n2() { # VM
+    [[ $(log_count n2 "$1.*start done") -gt 0 ]]
 }
 
 fails_over() { # VM COMMAND...
     local began=$SECONDS
     "${@:2}"
-    LAB_POLL=1 lab_wait_until 200 has_booted_on_n2 "$1" || die "$1 does not fail over"
+    LAB_POLL=1 lab_wait_until 200 has_started_on_n2 "$1" || die "$1 does not fail over"
     echo "shown: storage loss: $1 runs elsewhere after $((SECONDS - began)) s"
 }
 
@@ -93,6 +93,13 @@ image() {
     ends n2 0 quickmig poweroff image
 }
 
+return_n1() {
+    lab share resume n1
+    lab start n1
+    : >"$QM_LAB_DIR/fence.log"
+    cluster_idle
+}
+
 files() {
     start_on_n1 files file
     start_on_n1 healthy lun
@@ -102,10 +109,35 @@ files() {
     vm_same_boot healthy
     ends n2 0 quickmig poweroff files
     ends n2 0 quickmig poweroff healthy
-    lab share resume n1
-    lab start n1
-    : >"$QM_LAB_DIR/fence.log"
-    cluster_idle
+    return_n1
+}
+
+# n1 loses the server before its QEMU has opened the disk.
+hang_in_start() { # VM
+    lab slow-qemu n1 8
+    on n1 crm_resource --move -r "$1" -N n1 --quiet
+    on n1 crm_resource -r "$1" --meta -p target-role -v Started
+    lab_wait_until 60 on n1 pgrep -f "guest=$1," >/dev/null || die "no QEMU starts"
+    lab slow-qemu n1 0
+    lab share hang n1
+}
+
+restore() {
+    start_on_n1 restoring file
+    ends n1 0 quickmig stop restoring
+    fails_over restoring hang_in_start restoring
+    vm_same_boot restoring
+    ends n2 0 quickmig poweroff restoring
+    return_n1
+}
+
+boot() {
+    start_on_n1 booting file
+    ends n1 0 quickmig poweroff booting
+    fails_over booting hang_in_start booting
+    vm_other_boot booting
+    ends n2 0 quickmig poweroff booting
+    return_n1
 }
 
 # Gives NODE its own path to one image: a loop device over a FUSE export.
@@ -166,7 +198,7 @@ cluster_up 2
 trap clean_up EXIT
 share_up
 node_daemons_up
-[[ $# -gt 0 ]] || set -- lun whole_array files device image
+[[ $# -gt 0 ]] || set -- lun whole_array files restore boot device image
 for step; do
     say "--- $step"
     $step

@@ -131,14 +131,13 @@ connections_loss(const uint8_t *uuid, bool *ret_any)
 qm_loss
 qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent)
 {
-    bool arriving = vm->generation == 0;
-    g_autoptr(qm_mount) hung = qm__outage_of_disks(vm->uuid, vault, arriving);
+    g_autoptr(qm_mount) hung = qm__outage_of_disks(vm, vault);
     qm_loss loss = hung != NULL ? QM_LOSS_UNFENCED : gates_loss(vm);
     qm_loss other = QM_LOSS_NONE;
 
     *ret_silent = false;
-    /* It may own a generation that it cannot name, and so cannot release. */
-    if (arriving)
+    /* An arriving guest has no generation that this node could release. */
+    if (vm->generation == 0)
         return loss != QM_LOSS_NONE ? QM_LOSS_UNFENCED : loss;
     if (loss != QM_LOSS_UNFENCED)
         other = connections_loss(vm->uuid, ret_silent);

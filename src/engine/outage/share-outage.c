@@ -114,13 +114,23 @@ qm__outage_of_vm(const uint8_t *uuid, const char *vault)
     return hung != NULL ? hung : find_for_definition(vault, outage_at);
 }
 
-/* QEMU also writes logs and backups, and a definition also has CD-ROMs. */
-qm_mount *
-qm__outage_of_disks(const uint8_t *uuid, const char *vault, bool arriving)
+bool
+qm__guest_is_in_transit(const qm_local *vm)
 {
-    g_autoptr(qm_mount) written = find_for_guest(uuid, !arriving, outage_at);
+    g_autofree char *action = qm__marker_get(vm->uuid);
 
-    return written != NULL || qm__vm_is_exiting(uuid)
+    return vm->generation == 0 || g_strcmp0(action, "start") == 0 ||
+           qm__vm_is_exiting(vm->uuid);
+}
+
+/* QEMU also writes logs and backups, and a definition also has read-only disks.
+ */
+qm_mount *
+qm__outage_of_disks(const qm_local *vm, const char *vault)
+{
+    g_autoptr(qm_mount) written = find_for_guest(vm->uuid, true, outage_at);
+
+    return written != NULL || qm__guest_is_in_transit(vm)
                ? find_for_definition(vault, outage_at)
                : NULL;
 }

@@ -15,10 +15,11 @@
 qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 /* Among those, its @vault, and the disks of its definition. */
 qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
-/* Among the disks that the running guest writes to.  @arriving: QEMU has not
- * opened them for writing yet. */
-qm_mount *
-qm__outage_of_disks(const uint8_t *uuid, const char *vault, bool arriving);
+/* Is it starting, arriving or exiting?  Then QEMU or libvirt may be waiting for
+ * a disk that is not among QEMU's open files. */
+bool qm__guest_is_in_transit(const qm_local *vm);
+/* Among the disks that the guest writes to. */
+qm_mount *qm__outage_of_disks(const qm_local *vm, const char *vault);
 /* Among all mounts: any of them can block libvirtd. */
 qm_mount *qm__outage_of_node(void);
 /* One that responds, but has no space for the guest's writes. */

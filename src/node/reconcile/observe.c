@@ -70,7 +70,7 @@ is_suspect(const qm_local *note, bool any_outage)
     g_autoptr(qm_mount) hung =
         any_outage ? qm__outage_of_guest(note->uuid) : NULL;
 
-    return hung != NULL || (any_outage && qm__vm_is_exiting(note->uuid)) ||
+    return hung != NULL || (any_outage && qm__guest_is_in_transit(note)) ||
            qm__stall_get(note->uuid, note->generation, NULL) ==
                QM_GUEST_NO_STORAGE ||
            qm__known_loss(note) != QM_LOSS_NONE;
@@ -96,6 +96,14 @@ add_guest(qm_pass *p, const uint8_t *uuid, bool any_outage)
 }
 
 static bool
+is_in_transit(const uint8_t *uuid)
+{
+    g_auto(qm_local) note = {0};
+
+    return qm__local_find_vm(uuid, &note) && qm__guest_is_in_transit(&note);
+}
+
+static bool
 find_guests(qm_pass *p, bool any_outage, GError **error)
 {
     g_autofree char *dir = g_build_filename(qm__run_dir(), "vm", NULL);
@@ -109,7 +117,7 @@ find_guests(qm_pass *p, bool any_outage, GError **error)
                                    any_outage);
     if (any_outage)
         QM_EACH_FILE (name, dir)
-            if (uuid_parse(name, uuid) == 0 && qm__vm_is_exiting(uuid))
+            if (uuid_parse(name, uuid) == 0 && is_in_transit(uuid))
                 (void) add_guest(p, uuid, true); /* it has nothing to lose */
     return true;
 }

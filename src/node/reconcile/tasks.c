@@ -13,6 +13,7 @@
 #include "engine/migrate/dead-worker.h"
 #include "engine/outage/start-failure.h"
 #include "node/node.h"
+#include "engine/outage/share-outage.h"
 #include "ops/move/move.h"
 #include "ops/protect/interrupted.h"
 #include "ops/vault/vault-move.h"
@@ -72,11 +73,12 @@ check(const char *resource, GError **error)
     (void) alarm(CHECK_LIMIT_S);
     if (qm__local_find(resource, &vault, NULL) && vault != NULL &&
         qm__local_read(vault, &note, NULL) &&
-        (qm__vm_started(note.uuid) != 0 || qm__vm_is_exiting(note.uuid))) {
-        now.generation = note.generation;
+        (qm__vm_started(note.uuid) != 0 || qm__guest_is_in_transit(&note)))
         now.loss = qm__disks_loss(&note, vault, &now.silent);
-    }
-    if (now.generation == 0 && now.loss == QM_LOSS_NONE)
+    if (now.loss != QM_LOSS_NONE ||
+        (note.generation != 0 && qm__vm_started(note.uuid) != 0))
+        now.generation = note.generation;
+    else
         check_takeover(resource, &now);
     now.checked_at = qm__now();
     same = now.loss == last.loss && now.reachable == last.reachable;
