@@ -7,7 +7,6 @@
  */
 #include "config.h"
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include "agent.h"
 #include "base/bounded.h"
@@ -70,7 +69,7 @@ qm__start_watched(qm_agent *a, bool (*start)(qm_engine *, GError **),
     bool ok = start(a->engine, error);
 
     if (thread != NULL) {
-        (void) eventfd_write(ended, 1); /* the counter cannot overflow */
+        qm__event_set(ended);
         g_thread_join(thread);
     }
     return ok;

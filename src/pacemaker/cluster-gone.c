@@ -7,19 +7,19 @@
  *
  * Proofs compare times of different clocks: a record's time is its owner's,
  * the end of a fencing is taken by the fencer of the node that asks.  Clocks
- * of a cluster are synchronized; CLOCK_SKEW is what they may be apart.
+ * of a cluster are synchronized; QM_CLOCK_TOLERANCE is what they may be apart.
  *
  * - Owner is a member, in the boot in which it wrote the record: it lives,
  *   whatever the history says of it.
  * - Owner is a member: it may have been fenced, come back, and written the
  *   record since.  So the fencing must be later than the record by more than
  *   the clocks may be apart.  (What this leaves undecided, a record younger
- *   than CLOCK_SKEW when its owner died, is decided as soon as corosync drops
- *   the owner.)
+ *   than QM_CLOCK_TOLERANCE when its owner died, is decided as soon as corosync
+ * drops the owner.)
  * - Owner is no member: then it was not fenced and came back, except if it
  *   was lost once more.  The fencing may be earlier than the record by up to
- *   CLOCK_SKEW: within that time no node is fenced, boots, joins, starts a
- *   VM and is lost again.
+ *   QM_CLOCK_TOLERANCE: within that time no node is fenced, boots, joins,
+ * starts a VM and is lost again.
  * - Clocks that are wrong nevertheless: the record also says which fencing its
  *   owner knew of when it became that, by the fencers' clocks, not its own.  A
  *   fencing that it knew of is no proof, whenever it was.  One that it did not
@@ -50,7 +50,7 @@
 static bool
 is_future(int64_t time_us, const qm_seen *seen)
 {
-    return time_us > seen->now_us + CLOCK_SKEW;
+    return time_us > seen->now_us + QM_CLOCK_TOLERANCE;
 }
 
 static bool
@@ -78,13 +78,13 @@ was_fenced(const qm_record *record, const qm_seen *seen)
 
     if (fenced_us == 0 ||
         (seen->member && seen->boot_known && !boot_differs(record, seen)) ||
-        (knew && fenced_us <= record->fenced_us + CLOCK_SKEW))
+        (knew && fenced_us <= record->fenced_us + QM_CLOCK_TOLERANCE))
         return false;
     if (knew && !seen->member && is_future(record->time_us, seen))
         return true;
     if (seen->member)
-        return fenced_us - CLOCK_SKEW > record->time_us;
-    return fenced_us + CLOCK_SKEW > record->time_us;
+        return fenced_us - QM_CLOCK_TOLERANCE > record->time_us;
+    return fenced_us + QM_CLOCK_TOLERANCE > record->time_us;
 }
 
 static bool

@@ -118,7 +118,7 @@ qm__noted_ends(const char *boot_value, int64_t fenced_us)
     int64_t published_us;
 
     return qm__boot_value_parse(boot_value, boot, &published_us) &&
-           published_us + CLOCK_SKEW < fenced_us;
+           published_us + QM_CLOCK_TOLERANCE < fenced_us;
 }
 
 bool

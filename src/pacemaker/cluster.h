@@ -66,6 +66,8 @@ bool qm__cluster_wait_gone(qm_cluster *c, const uint8_t *vm_uuid,
 bool qm__cluster_own_fencing(qm_cluster *c, int64_t deadline,
                              int64_t *ret_fenced_us, GError **error);
 
+#define QM_CLOCK_TOLERANCE (5 * QM_S) /* between nodes */
+
 /* Keeps in mind, durably, in which boot each node is, */
 bool qm__cluster_note_boots(int64_t deadline, GError **error);
 /* and that this one was fenced: known here when Pacemaker does not know it any

@@ -26,7 +26,6 @@ bool qm__own_fencing_request(bool wanted, int64_t deadline, GError **error);
 bool qm__node_wants_fencing(const char *node, int64_t deadline);
 
 #define QM_FENCING_OVERDUE (60 * QM_S) /* after a node has left */
-#define QM_CLOCK_TOLERANCE (5 * QM_S)  /* between nodes */
 
 /* Has the last attempt to fence @node failed?  Pacemaker's history also has the
  * failures from before it left at @left_us (0: unknown); they do not count. */

@@ -16,8 +16,6 @@
 
 #define QM_EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH, of Pacemaker's tools */
 
-#define CLOCK_SKEW (5 * QM_S) /* what clocks of two nodes may be apart */
-
 /* What can be seen of the node that owns a VM. */
 typedef struct {
     bool member;       /* of corosync's present membership */
