@@ -85,10 +85,9 @@ add_guest(qm_pass *p, const uint8_t *uuid, bool any_outage)
 
     if (qm__local_find_vm(uuid, &note) && note.resource != NULL)
         vm = g_hash_table_lookup(p->by_id, note.resource);
-    if (vm != NULL && !vm->view.here) {
+    if (vm != NULL && vm->note.resource == NULL) {
         vm->view.here = note.generation != 0; /* else see claim_arrivals() */
         vm->view.suspect = is_suspect(&note, any_outage);
-        qm__local_clear(&vm->note);
         vm->note = note;
         note = (qm_local){0};
     }
