@@ -277,7 +277,11 @@ check_destination(const migration *m, GError **error)
 
     return m->state.paused_at != 0 ||
            qm__hints_other(m->e->hints, &age) == NULL || age <= SILENT ||
-           qm__transport_not_ready(m->e, "it has stopped responding", error);
+           qm__fail(error, QM_ERROR_CANCELLED,
+                    "%s has not responded for %d s; check its storage and its "
+                    "quickmigd",
+                    qm__hints_job(m->e->hints)->target_name,
+                    (int) (age / QM_S));
 }
 
 static bool
