@@ -61,6 +61,10 @@ hits() {
     cat "$QM_LAB_DIR"/nodes/*/log/quickmig/crash.log 2>/dev/null | wc -l || :
 }
 
+stopped_pid() {
+    awk 'END { print $3 }' "$QM_LAB_DIR/nodes/n1/log/quickmig/crash.log"
+}
+
 is_above() { # NUMBER COMMAND...
     [[ $("${@:2}") -gt $1 ]]
 }
@@ -283,7 +287,7 @@ repeats_it_at_once() {
     run protect &
     first=$!
     lab_wait_until 60 is_above "$before" hits || die "the save does not begin"
-    helper=$(awk 'END { print $3 }' "$QM_LAB_DIR/nodes/n1/log/quickmig/crash.log")
+    helper=$(stopped_pid)
     # shellcheck disable=SC2016 # for the node's shell
     on n1 sh -c 'kill -KILL $(ps -o ppid= -p "$0")' "$helper"
     wait "$first" || :
@@ -293,6 +297,30 @@ repeats_it_at_once() {
     on n1 kill -CONT "$helper"
     wait "$second"
     ends_well quickmig same
+}
+
+# The guest ends between two of the helper's calls to libvirt.
+destroys_it_meanwhile() { # [undefine]
+    local before command
+    need quickmig
+    vm_remember web
+    before=$(hits)
+    aim quickmig undefined stop
+    succeeds unprotect &
+    command=$!
+    lab_wait_until 60 is_above "$before" hits || die "the guest is not undefined"
+    aim quickmig-handover guest-found stop
+    on n1 kill -CONT "$(stopped_pid)"
+    lab_wait_until 60 is_above $((before + 1)) hits || die "the helper does not find the guest"
+    on n1 virsh -q destroy web
+    [[ $# == 0 ]] || on n1 virsh -q "$1" web || : # quickmigd may have defined it again
+    on n1 kill -CONT "$(stopped_pid)"
+    wait "$command"
+    ends_well libvirt other
+}
+
+removes_it_meanwhile() {
+    destroys_it_meanwhile undefine
 }
 
 # VirtualDomain must not get a VM whose memory is in the vault.
@@ -351,7 +379,7 @@ crash_cases "protect$DISK" "unprotect$DISK"
 admin_cases had_edited_it refreshes_it
 [[ -z $DISK ]] || admin_cases pauses_it
 [[ -n $DISK ]] || admin_cases resumes_it left_a_definition defines_and_boots_it \
-    repeats_it_at_once boots_it_on_a_reserved_disk
+    repeats_it_at_once boots_it_on_a_reserved_disk destroys_it_meanwhile removes_it_meanwhile
 give_to_virtual_domain
 OUTSIDE=heartbeat
 crash_cases "protectvd$DISK" "unprotectvd$DISK"

@@ -67,23 +67,29 @@ is_gated(qm_engine *e, bool *ret_gated, GError **error)
     return true;
 }
 
+/* The guest may end meanwhile, as quickmigd cleans up after a killed save.  Its
+ * XML counts only if it still exists afterwards. */
 bool
 qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error)
 {
+    g_autoptr(GError) why = NULL;
     qm_vm_state state;
-    bool gated;
+    bool gated = false, known;
 
+    *ret_guest = QM_GUEST_NOWHERE;
     if (!qm__engine_read_record(e, error) || !qm__engine_need_xml(e, error) ||
         !qm__engine_state(e, &state, error))
         return false;
-    if (state == QM_VM_NONE) {
-        *ret_guest = QM_GUEST_NOWHERE;
+    if (state == QM_VM_NONE)
         return true;
-    }
-    if (!is_gated(e, &gated, error))
+    QM_CRASH_POINT("guest-found");
+    known = is_gated(e, &gated, &why);
+    if (!qm__engine_state(e, &state, error))
         return false;
+    if (state == QM_VM_NONE)
+        return true;
     *ret_guest = gated ? QM_GUEST_GATED : QM_GUEST_PLAIN;
-    return true;
+    return known || qm__propagate(error, &why);
 }
 
 static bool
