@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
 #include "pacemaker/rest.h"
@@ -87,6 +88,20 @@ qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
     return true;
 }
 
+/* A crash that quickmigd reports takes the probe's place in the history, and
+ * Pacemaker does not probe again. */
+static bool
+is_probe_replaced(const qm_cib *cib, const qm_expected_probe *sight)
+{
+    QM_EACH (state, cib->states)
+        QM_EACH (a, state->history)
+            if (state->online && qm__same(a->resource, sight->id) &&
+                qm__same(a->operation, "asyncmon") &&
+                find_probe(state, sight) == NULL)
+                return true;
+    return false;
+}
+
 bool
 qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
                    int64_t deadline, GError **error)
@@ -98,6 +113,9 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
 
         if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
             !qm__check_expected(cib, sight, &done, error))
+            return false;
+        if (is_probe_replaced(cib, sight) &&
+            !qm__resource_reprobe(sight->id, qm__op_deadline(ctx), error))
             return false;
     } while (!done && await_news(deadline));
     if (!done)

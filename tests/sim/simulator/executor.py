@@ -92,6 +92,8 @@ class Executor:
         ids = [key if action.interval else f"{action.resource}_last_0"]
         if name.startswith("migrate_"):
             ids = [key]
+        elif name == "asyncmon":        # it also replaces the probe
+            ids.append(f"{action.resource}_last_failure_0")
         elif status == DONE and code != action.expected:
             ids[bool(not action.interval):] = [
                 f"{action.resource}_last_failure_0"]
