@@ -12,6 +12,7 @@ from .kernel import Failure
 FENCING_BEGINS = 15
 STORAGE_FAILOVER = 180
 LAST_STOP_WAITS = 100           # for storage: a third of its timeout
+LAST_STOP_YIELDS = 30           # the same, if a failover waits for it
 RECOVERY = 1000                 # the longest back-off, and one start
 TIDY = 120
 
@@ -82,11 +83,13 @@ class Availability:
         return (len(set(corosync.members()) - {node.id}) >=
                 corosync.votes_needed())
 
+    def is_unclean(self, node):
+        return (not node.up and self.world.corosync.quorate() and
+                self.cib.state(node).get("expected") == "member")
+
     def awaits_fencing(self, node):
         """The stops of a node that shuts down cannot be postponed."""
-        return (not node.up and not self.world.controller.fencing and
-                self.cib.state(node).get("expected") == "member" and
-                self.world.corosync.quorate() and
+        return (self.is_unclean(node) and not self.world.controller.fencing and
                 not any(map(self.is_leaving, self.world.nodes.values())))
 
     def strands_a_guest(self, node):
@@ -124,8 +127,12 @@ class Availability:
 
     def stopping(self, vm, node, job):
         """A node that shuts down without storage cannot save its guests."""
+        def holds_up_failover():
+            return (self.kernel.now - node.cut_at >= LAST_STOP_YIELDS and
+                    any(map(self.is_unclean, self.world.nodes.values())))
         yield job.ended, LAST_STOP_WAITS
-        if not job.ended() and node.cut and self.is_leaving(node):
+        if node.cut and self.is_leaving(node) and (not job.ended() or
+                                                   holds_up_failover()):
             self.killing(vm)
 
     def booting(self, guest):

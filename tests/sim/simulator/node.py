@@ -98,6 +98,7 @@ class Node:
         self.jobs = []
         self.alarms = {}
         self.cut = False                # off the shared storage
+        self.cut_at = 0
         self.has_locks = True           # its mount of that
         self.queued = {}                # writes meanwhile; Guest: its Qemu
 
@@ -146,6 +147,8 @@ class Node:
 
     def set_cut(self, cut):
         """The file makes shim/files.c report this node's calls."""
+        if not self.cut:
+            self.cut_at = self.kernel.now
         self.cut = cut
         (self.directory / "cut").touch()
         if not cut:
