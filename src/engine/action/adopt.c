@@ -366,11 +366,12 @@ qm__engine_put_by(qm_engine *e, GError **error)
 
     if (!lock_and_find(e, &guest, error))
         return false;
-    if (ended_here(e, guest))
-        return true;
-    if (!(qm__engine_is_saved(e) ? back_to_saved : save_gated)(e, guest, error))
-        return false;
-    qm__engine_done(e);
+    if (!ended_here(e, guest)) {
+        if (!(qm__engine_is_saved(e) ? back_to_saved : save_gated)(e, guest,
+                                                                   error))
+            return false;
+        qm__engine_done(e);
+    }
     qm__local_remove(qm_vault_get_url(e->vault));
     return true;
 }

@@ -93,9 +93,10 @@ static void
 report_if_lost(const char *self, qm_ending ending, const qm_local *note)
 {
     g_autofree char *path = qm__vm_path(note->uuid, "lock");
+    g_autofree char *handover = qm__vm_path(note->uuid, "handover");
     int64_t until =
         ending == QM_END_BY_GUEST ? qm__deadline_in(MONITOR_ENDS) : 0;
-    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_lock) lock = NULL, no_handover = NULL;
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) postponed = qm__postponed_stops();
     const char *how;
@@ -105,6 +106,9 @@ report_if_lost(const char *self, qm_ending ending, const qm_local *note)
     if (!qm__lock_take(path, "looking for its end", until, &lock, &why) ||
         !is_still_noted(note->uuid, note->generation) ||
         !has_ended(note->uuid, &how))
+        return;
+    /* After unprotect's probe, a report would get libvirt's guest stopped. */
+    if (!qm__lock_take(handover, "reporting its end", 0, &no_handover, NULL))
         return;
     g_clear_pointer(&lock, qm__lock_release);
     if (ending == QM_END_BY_GUEST && stays_off(note))

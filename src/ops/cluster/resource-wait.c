@@ -88,16 +88,15 @@ qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
     return true;
 }
 
-/* A crash that quickmigd reports takes the probe's place in the history, and
- * Pacemaker does not probe again. */
+/* A crash that quickmigd reports replaces or overrides the probe, and Pacemaker
+ * does not probe again. */
 static bool
-is_probe_replaced(const qm_cib *cib, const qm_expected_probe *sight)
+has_reported_failure(const qm_cib *cib, const char *id)
 {
     QM_EACH (state, cib->states)
         QM_EACH (a, state->history)
-            if (state->online && qm__same(a->resource, sight->id) &&
-                qm__same(a->operation, "asyncmon") &&
-                find_probe(state, sight) == NULL)
+            if (state->online && qm__same(a->resource, id) &&
+                qm__same(a->operation, "asyncmon"))
                 return true;
     return false;
 }
@@ -111,11 +110,11 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
     do {
         g_autoptr(qm_cib) cib = NULL;
 
-        if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
-            !qm__check_expected(cib, sight, &done, error))
+        if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
             return false;
-        if (is_probe_replaced(cib, sight) &&
-            !qm__resource_reprobe(sight->id, qm__op_deadline(ctx), error))
+        if (has_reported_failure(cib, sight->id)
+                ? !qm__resource_reprobe(sight->id, qm__op_deadline(ctx), error)
+                : !qm__check_expected(cib, sight, &done, error))
             return false;
     } while (!done && await_news(deadline));
     if (!done)
