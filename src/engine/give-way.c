@@ -91,16 +91,27 @@ static struct {
     bool answer;
 } hung;
 
+/* A node that has joined meanwhile runs no quickmigd until this action ends, so
+ * it cannot offer a takeover.  That alone must cost no guest its memory. */
+static bool
+must_stop_waiting(int64_t silence)
+{
+    int64_t deadline = qm__deadline_in(QUERY_TIME);
+    bool lasts = silence > QM_OUTAGE_PATIENCE;
+
+    if (!qm__cluster_no_failover(hung.resource, deadline, NULL))
+        return lasts || !qm__node_may_be_leaving(deadline);
+    return lasts && qm__node_awaits_probes(deadline) &&
+           !qm__node_may_be_leaving(deadline);
+}
+
 static bool
 delays_failover(int64_t silence)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&hung.mutex);
-    int64_t deadline = qm__deadline_in(QUERY_TIME);
 
     if (qm__passed(hung.next_query)) {
-        hung.answer = !qm__cluster_no_failover(hung.resource, deadline, NULL) &&
-                      (silence > QM_OUTAGE_PATIENCE ||
-                       !qm__node_may_be_leaving(deadline));
+        hung.answer = must_stop_waiting(silence);
         hung.next_query = qm__deadline_in(INTERVAL);
     }
     return hung.answer;

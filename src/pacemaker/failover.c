@@ -16,6 +16,7 @@
     "@crmd='offline' or @crmd='0')) or "                                       \
     "*/*/nvpair[@name='terminate'] or "                                        \
     "lrm/*/*/*[contains(@id, '_last_failure_')]]"
+#define UNPROBED "status/node_state[@join='member' and not(lrm/*/*/*)]"
 
 /* Pacemaker fences a node that has this attribute.  Any positive number means
  * true, so an administrator's request is told apart and never withdrawn. */
@@ -100,6 +101,20 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
             return qm__fail(error, QM_ERROR_CANCELLED,
                             "the recovery of %s is waiting", r->id);
     return true;
+}
+
+bool
+qm__node_awaits_probes(int64_t deadline)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_may_match(UNPROBED, deadline) ||
+        !qm__cib_load(deadline, &cib, NULL))
+        return false;
+    QM_EACH (n, cib->states)
+        if (n->online && n->joined && n->history == NULL)
+            return true;
+    return false;
 }
 
 bool

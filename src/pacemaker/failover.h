@@ -17,6 +17,9 @@
  * answer. */
 bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);
 
+/* Has a node joined, on which Pacemaker has run nothing yet? */
+bool qm__node_awaits_probes(int64_t deadline);
+
 /* Has quickmig asked Pacemaker to fence this node?  Pure. */
 bool qm__own_fencing_is_requested(const qm_cib *cib, const char *self);
 /* Asks for that, or withdraws the request. */
