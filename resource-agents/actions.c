@@ -447,7 +447,7 @@ report_if_forgotten(const qm_agent *a, const qm_local *note)
     qm__warning("VM %s: its failure expired before Pacemaker recovered it: "
                 "reporting it again",
                 note->name);
-    if (!qm__failure_report(a->resource, node, &why))
+    if (!qm__failure_report(a->resource, node, NULL, &why))
         qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
                     why->message, a->resource);
 }

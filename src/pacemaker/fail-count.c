@@ -98,7 +98,8 @@ count_end(const char *resource, const char *node, bool told, int before,
 }
 
 bool
-qm__failure_report(const char *resource, const char *node, GError **error)
+qm__failure_report(const char *resource, const char *node, qm_lock **lock,
+                   GError **error)
 {
     g_autoptr(GError) why = NULL;
     int before;
@@ -106,6 +107,8 @@ qm__failure_report(const char *resource, const char *node, GError **error)
         count_begin(resource, node, qm__deadline_in(CALL), &before, &why);
     bool told = qm__resource_fail(node, resource, error);
 
+    if (lock != NULL)
+        g_clear_pointer(lock, qm__lock_release);
     if (!counted ||
         !count_end(resource, node, told, before, qm__deadline_in(CALL), &why))
         qm__info("%s: its fail count may be wrong: %s", resource, why->message);

@@ -13,10 +13,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
+#include "base/runtime.h"
 #include "pacemaker/model/cib-model.h"
 
-/* Reports that @resource has failed on @node, and counts it once. */
-bool qm__failure_report(const char *resource, const char *node, GError **error);
+/* Reports that @resource has failed on @node, and counts it once.
+ * @lock, unless NULL, is released as soon as Pacemaker has been told. */
+bool qm__failure_report(const char *resource, const char *node, qm_lock **lock,
+                        GError **error);
 
 /* Given that the monitor of @resource keeps failing on @node: has Pacemaker
  * forgotten that, although it is configured to recover the resource?  Pure. */

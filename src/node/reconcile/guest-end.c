@@ -118,7 +118,7 @@ report_if_lost(const char *self, qm_ending ending, const qm_local *note)
         return;
     }
     qm__warning("VM %s %s unexpectedly: notifying Pacemaker", note->name, how);
-    if (!qm__failure_report(note->resource, self, &why))
+    if (!qm__failure_report(note->resource, self, &no_handover, &why))
         qm__warning("VM %s: %s; its next monitor will report it", note->name,
                     why->message);
 }
