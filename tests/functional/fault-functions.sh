@@ -12,7 +12,7 @@
 FAULTY=127.0.0.1:3261
 FAULT_RULES=$TMPDIR/fault.rules
 FAULT_LOG=$TMPDIR/fault.log
-FAULT_SEEN=0
+FAULT_SET=0
 export FAULTY
 
 fault_start() {
@@ -24,18 +24,19 @@ fault_start() {
         fail "iscsi-fault: $(<"$FAULT_LOG")"
 }
 
-fault_lines() {
-    wc -l <"$FAULT_LOG"
+# A gate polls and pings at any moment, so each hit names its set of rules.
+faults() {
+    FAULT_SET=$((FAULT_SET + 1))
+    printf '%s\n' "${@/%/ #$FAULT_SET}" >"$FAULT_RULES.new"
+    mv "$FAULT_RULES.new" "$FAULT_RULES"
 }
 
-faults() {
-    printf '%s\n' "$@" >"$FAULT_RULES.new"
-    mv "$FAULT_RULES.new" "$FAULT_RULES"
-    FAULT_SEEN=$(fault_lines)
+fault_count() {
+    grep -c " #$FAULT_SET\$" "$FAULT_LOG" || true
 }
 
 faults_hit() {
-    [[ $(($(fault_lines) - FAULT_SEEN)) -eq $1 ]]
+    [[ $(fault_count) -eq $1 ]]
 }
 
 shown() {

@@ -131,7 +131,7 @@ done
 shown "ALUA transition, standby, unavailable: the guest waits, no error"
 
 is_hit() {
-    [[ $(fault_lines) -gt $FAULT_SEEN ]]
+    [[ $(fault_count) -gt 0 ]]
 }
 
 step "a change-over that takes long: asked now and then"
@@ -140,7 +140,7 @@ io "write -P 0x65 0 4k" >out 2>&1 &
 client=$!
 wait_until 10 is_hit || fail "not asked once"
 sleep 2 # how long it takes
-asked=$(($(fault_lines) - FAULT_SEEN))
+asked=$(fault_count)
 faults
 wait "$client" || fail "$(<out)"
 is_false grep -q failed out || fail "$(<out)"
@@ -208,7 +208,8 @@ stop
 shown "no command to flush: success only if the target has no write cache"
 
 resets() { # MIN MAX
-    local n=$(($(fault_lines) - FAULT_SEEN))
+    local n
+    n=$(fault_count)
     [[ $n -ge $1 && $n -le $2 ]] || fail "$n resets"
 }
 
