@@ -104,6 +104,12 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
 }
 
 bool
+qm__is_unprobed(const qm_node_state *n)
+{
+    return n->online && n->joined && n->history == NULL;
+}
+
+bool
 qm__node_awaits_probes(int64_t deadline)
 {
     g_autoptr(qm_cib) cib = NULL;
@@ -112,7 +118,7 @@ qm__node_awaits_probes(int64_t deadline)
         !qm__cib_load(deadline, &cib, NULL))
         return false;
     QM_EACH (n, cib->states)
-        if (n->online && n->joined && n->history == NULL)
+        if (qm__is_unprobed(n))
             return true;
     return false;
 }

@@ -17,7 +17,9 @@
  * answer. */
 bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);
 
-/* Has a node joined, on which Pacemaker has run nothing yet? */
+/* Has it joined, while Pacemaker has run nothing on it yet?  Pure. */
+bool qm__is_unprobed(const qm_node_state *n);
+/* Is there such a node? */
 bool qm__node_awaits_probes(int64_t deadline);
 
 /* Has quickmig asked Pacemaker to fence this node?  Pure. */

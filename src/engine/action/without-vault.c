@@ -70,19 +70,21 @@ is_live(const uint8_t *uuid, qm_vm_state state)
 }
 
 /* The guest's memory is lost; its file systems need not be. */
-static void
-ask_guest(qm_engine *e, const uint8_t *uuid)
+static bool
+ask_guest(qm_engine *e, const uint8_t *uuid, GError **error)
 {
     g_autoptr(GError) why = NULL;
     qm_vm_state state;
 
     if (e->params.stop_action == QM_STOP_POWEROFF)
-        return;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.fallback), &state,
-                          &why) ||
-        (is_live(uuid, state) && !qm__engine_ask_off(e, uuid, false, &why)))
-        qm__engine_report(e, "stop", "the guest did not shut down (%s)",
-                          why->message);
+        return true;
+    if (qm__vm_get_state(e->vm, qm__engine_call(e, e->t.fallback), &state,
+                         &why) &&
+        (!is_live(uuid, state) || qm__engine_ask_off(e, uuid, false, &why)))
+        return true;
+    qm__engine_report(e, "stop", "the guest did not shut down (%s)",
+                      why->message);
+    return qm__stop_may_lose_memory(e, error);
 }
 
 static bool
@@ -90,8 +92,8 @@ end_blind(qm_engine *e, const qm_local *note, GError **error)
 {
     qm_gate_status gate;
 
-    ask_guest(e, note->uuid);
-    if (!qm__engine_destroy(e, note->uuid,
+    if (!ask_guest(e, note->uuid, error) ||
+        !qm__engine_destroy(e, note->uuid,
                             e->params.stop_action == QM_STOP_POWEROFF
                                 ? QM_KILL_REQUESTED
                                 : QM_KILL_NO_STOP,

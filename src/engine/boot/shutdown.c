@@ -11,6 +11,7 @@
 #include "virt/health.h"
 #include "virt/vm-states.h"
 #include "engine/give-way.h"
+#include "engine/outage/share-outage.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/definition/hotplug/disk-move.h"
@@ -73,13 +74,18 @@ keep_waiting(void *opaque, GError **error)
 {
     waiting *w = opaque;
     qm_engine *e = w->e;
+    g_autoptr(GError) why = NULL;
 
     ask_agent_once(w, e->t.fallback);
     if (++w->rounds % 3 == 0 && qm__stop_request_apply(e) &&
         e->params.stop_action == QM_STOP_POWEROFF)
         return qm__fail(error, QM_ERROR_CANCELLED, "poweroff was requested");
-    return qm__engine_may_continue(e, error) &&
-           (!w->yield || qm__engine_no_failover(e, error));
+    if (!qm__engine_may_continue(e, error))
+        return false;
+    if (qm__engine_no_failover(e, &why) ||
+        !(w->yield || qm__engine_awaits_fencing(e)))
+        return true;
+    return qm__propagate(error, &why);
 }
 
 bool

@@ -10,8 +10,8 @@
 
 /* Asks the guest, and waits for its end; see qm__vm_shutdown().  TIMEOUT: its
  * time, shutdown_timeout, is over.  REFUSED: it cannot run.  CANCELLED:
- * quickmig poweroff has overtaken it, or, with @yield, a failover waits for
- * this stop. */
+ * quickmig poweroff has overtaken it, this node has asked to be fenced, or,
+ * with @yield, a failover waits for this stop. */
 bool qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
                         GError **error);
 /* How long a save of so many @bytes should take.  @rate: bytes/s; 0: not

@@ -12,11 +12,24 @@
 #include "pacemaker/simulate/simulation.h"
 #include "pass.h"
 
+/* A node that joins while this one shuts down cannot confirm anything before
+ * our stops have ended, and they would not keep the guest's memory either. */
+static bool
+may_take_over(const qm_pass *p, const char *node, const char *resource)
+{
+    const qm_status_node *self = qm__status_host(p->status, p->self.name);
+
+    QM_EACH (n, self != NULL && self->shutdown ? p->cib->states : NULL)
+        if (qm__same(n->name, node) && qm__is_unprobed(n))
+            return true;
+    return qm__loss_report_confirms(p, node, resource);
+}
+
 static bool
 has_witness(const qm_pass *p, const qm_vm_view *vm)
 {
     QM_EACH (n, qm__is_lost_here(vm, p->node.now) ? p->cib->nodes : NULL)
-        if (qm__loss_report_confirms(p, n->name, vm->resource))
+        if (may_take_over(p, n->name, vm->resource))
             return true;
     return false;
 }
@@ -65,7 +78,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
         return false;
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
         QM_EACH (n, qm__is_lost_here(vm, p->node.now) ? p->cib->nodes : NULL)
-            if (!qm__loss_report_confirms(p, n->name, vm->resource))
+            if (!may_take_over(p, n->name, vm->resource))
                 qm__simulation_score(s, vm->resource, n->name, QM_SCORE_BAN);
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
         if (vm->postponed && vm->storage.loss == loss)
@@ -79,7 +92,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
 
         if (vm->storage.loss == loss)
             vm->has_destination =
-                to != NULL && qm__loss_report_confirms(p, to, vm->resource);
+                to != NULL && may_take_over(p, to, vm->resource);
     }
     if (loss == QM_LOSS_UNFENCED)
         p->node.fence_obstacle = find_fence_obstacle(p, s);
