@@ -436,20 +436,21 @@ report_if_forgotten(const qm_agent *a, const qm_local *note)
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GError) why = NULL;
-    const char *node;
+    qm_failure_report failure = {.resource = a->resource};
 
     if (!qm__cluster_open(deadline, &cluster, NULL) ||
         !qm__cib_load(deadline, &cib, NULL))
         return; /* the next monitor asks again */
-    node = qm__cluster_self(cluster)->name;
-    if (!qm__failure_is_forgotten(cib, a->resource, node))
+    failure.node = qm__cluster_self(cluster)->name;
+    if (!qm__failure_is_forgotten(cib, a->resource, failure.node))
         return;
     qm__warning("VM %s: its failure expired before Pacemaker recovered it: "
                 "reporting it again",
                 note->name);
-    if (!qm__failure_report(a->resource, node, NULL, &why))
+    if (!qm__failure_report(&failure, &why))
         qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
                     why->message, a->resource);
+    qm__failure_correct_count(&failure);
 }
 
 /* quickmigd reports the same failure, or stops a guest that is to stay off.

@@ -24,6 +24,7 @@
 #include "pacemaker/cib.h"
 #include "engine/action/adopt.h"
 #include "engine/action/in-place.h"
+#include "engine/local.h"
 
 #define GATES_AT_MOST (15 * QM_S)
 
@@ -59,7 +60,7 @@ static bool
 take_lock(handover *h, GError **error)
 {
     const uint8_t *uuid = qm__engine_uuid(h->engine);
-    g_autofree char *path = qm__vm_path(uuid, "handover");
+    g_autofree char *path = qm__vm_path(uuid, QM_HANDOVER_LOCK);
 
     return qm__runtime_prepare(uuid, error) &&
            qm__lock_take(path, "handover", qm__engine_timeouts(h->engine)->work,

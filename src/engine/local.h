@@ -40,6 +40,9 @@ void qm__local_remove(const char *url);
 bool qm__handed_back_set(const char *resource, GError **error);
 bool qm__handed_back_is_set(const char *resource);
 
+/* For qm__vm_path(): while a handover holds it, no failure is reported. */
+#define QM_HANDOVER_LOCK "handover"
+
 typedef enum { QM_FOUND_BY_MONITOR, QM_FOUND_BY_DAEMON } qm_finder;
 
 /* Pacemaker counts each report of a failure, so only the first to find one

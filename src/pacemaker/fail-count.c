@@ -98,21 +98,23 @@ count_end(const char *resource, const char *node, bool told, int before,
 }
 
 bool
-qm__failure_report(const char *resource, const char *node, qm_lock **lock,
-                   GError **error)
+qm__failure_report(qm_failure_report *f, GError **error)
 {
-    g_autoptr(GError) why = NULL;
-    int before;
-    bool counted =
-        count_begin(resource, node, qm__deadline_in(CALL), &before, &why);
-    bool told = qm__resource_fail(node, resource, error);
+    (void) count_begin(f->resource, f->node, qm__deadline_in(CALL), &f->before,
+                       &f->uncounted); /* that is the result */
+    f->told = qm__resource_fail(f->node, f->resource, error);
+    return f->told;
+}
 
-    if (lock != NULL)
-        g_clear_pointer(lock, qm__lock_release);
-    if (!counted ||
-        !count_end(resource, node, told, before, qm__deadline_in(CALL), &why))
-        qm__info("%s: its fail count may be wrong: %s", resource, why->message);
-    return told;
+void
+qm__failure_correct_count(qm_failure_report *f)
+{
+    g_autoptr(GError) why = g_steal_pointer(&f->uncounted);
+
+    if (why != NULL || !count_end(f->resource, f->node, f->told, f->before,
+                                  qm__deadline_in(CALL), &why))
+        qm__info("%s: its fail count may be wrong: %s", f->resource,
+                 why->message);
 }
 
 /* --- failures in the history --------------------------------------------- */

@@ -13,13 +13,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
-#include "base/runtime.h"
 #include "pacemaker/model/cib-model.h"
 
-/* Reports that @resource has failed on @node, and counts it once.
- * @lock, unless NULL, is released as soon as Pacemaker has been told. */
-bool qm__failure_report(const char *resource, const char *node, qm_lock **lock,
-                        GError **error);
+typedef struct {
+    const char *resource, *node; /* the caller sets only these */
+    int before;
+    bool told;
+    GError *uncounted;
+} qm_failure_report;
+
+bool qm__failure_report(qm_failure_report *f, GError **error);
+/* Must follow each report, also a failed one.  It can take seconds. */
+void qm__failure_correct_count(qm_failure_report *f);
 
 /* Given that the monitor of @resource keeps failing on @node: has Pacemaker
  * forgotten that, although it is configured to recover the resource?  Pure. */

@@ -93,12 +93,13 @@ static void
 report_if_lost(const char *self, qm_ending ending, const qm_local *note)
 {
     g_autofree char *path = qm__vm_path(note->uuid, "lock");
-    g_autofree char *handover = qm__vm_path(note->uuid, "handover");
+    g_autofree char *handover = qm__vm_path(note->uuid, QM_HANDOVER_LOCK);
     int64_t until =
         ending == QM_END_BY_GUEST ? qm__deadline_in(MONITOR_ENDS) : 0;
     g_autoptr(qm_lock) lock = NULL, no_handover = NULL;
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) postponed = qm__postponed_stops();
+    qm_failure_report failure = {.resource = note->resource, .node = self};
     const char *how;
 
     if (qm__strv_has(postponed, note->resource))
@@ -118,9 +119,11 @@ report_if_lost(const char *self, qm_ending ending, const qm_local *note)
         return;
     }
     qm__warning("VM %s %s unexpectedly: notifying Pacemaker", note->name, how);
-    if (!qm__failure_report(note->resource, self, &no_handover, &why))
+    if (!qm__failure_report(&failure, &why))
         qm__warning("VM %s: %s; its next monitor will report it", note->name,
                     why->message);
+    g_clear_pointer(&no_handover, qm__lock_release); /* it may crash again */
+    qm__failure_correct_count(&failure);
 }
 
 /* No stop follows that would remove the note.  With it, this node would take
