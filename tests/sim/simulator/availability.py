@@ -83,6 +83,10 @@ class Availability:
         return (len(set(corosync.members()) - {node.id}) >=
                 corosync.votes_needed())
 
+    def others_depend_on(self, node):
+        return (set(self.world.corosync.members()) - {node.id} and
+                not self.survives_loss(node))
+
     def is_unclean(self, node):
         return (not node.up and self.world.corosync.quorate() and
                 self.cib.state(node).get("expected") == "member")
@@ -161,7 +165,7 @@ class Availability:
         self.all_succeeded &= job.code == 0
         if (self.active and verb == "drain" and job.code == 0 and
                 self.world.corosync.quorate() and not self.mixed and
-                not self.survives_loss(self.world.nodes[subject])):
+                self.others_depend_on(self.world.nodes[subject])):
             raise Failure(f"drain calls {subject} safe, but the quorum "
                           "depends on it")
 
