@@ -27,6 +27,7 @@
 #include "engine/give-way.h"
 #include "engine/outage/lost-disks.h"
 #include "vault/vault-address.h"
+#include "virt/vm.h"
 
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
 #define FORGIVE_TIME (5 * QM_S)
@@ -216,9 +217,15 @@ begin_start(qm_engine *e, GError **error)
     return qm__engine_open_patiently(e, error);
 }
 
+/* A report by quickmigd would replace this failure and its exit reason. */
 static void
 start_failed(qm_agent *a, const GError *error)
 {
+    g_auto(qm_local) note = {0};
+
+    if (!qm__is_later() && qm__local_read(a->params.vault, &note, NULL) &&
+        qm__vm_started(note.uuid) == 0)
+        (void) qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR);
     qm__engine_start_ended(a->engine, error);
 }
 

@@ -177,6 +177,16 @@ qm__retries_are_configured(const qm_cib *cib, const char *resource)
            (timeout != NULL && qm__cib_time(timeout) != 0);
 }
 
+/* The history has only the last failure, but each operation has its count. */
+static bool
+is_banned_by_start(const qm_cib *cib, const char *resource, const char *node)
+{
+    g_autofree char *name = g_strdup_printf("fail-count-%s#start_0", resource);
+    const char *count = qm__cib_transient(cib, node, name);
+
+    return count != NULL && qm__cib_score(count) >= QM_SCORE_INFINITY;
+}
+
 qm_start_result
 qm__failed_start_find(const qm_cib *cib, const char *resource, const char *node,
                       bool timed_out)
@@ -190,7 +200,9 @@ qm__failed_start_find(const qm_cib *cib, const char *resource, const char *node,
     if (last == NULL || last->status == QM_EXEC_PENDING)
         return QM_START_UNDECIDED;
     if (failure == NULL || !qm__same(failure->operation, "start"))
-        return QM_START_NOT_FAILED;
+        return !timed_out && is_banned_by_start(cib, resource, node)
+                   ? QM_START_FAILED
+                   : QM_START_NOT_FAILED;
     return failure->status == QM_EXEC_TIMEOUT ||
                    (!timed_out && failure->rc == CODE_GENERIC)
                ? QM_START_FAILED

@@ -72,6 +72,9 @@ failed_start() {
     lab libvirtd "$DC" stop
     on "$DC" crm_resource -r big --meta -p target-role -v Started
     lab_wait_until 120 logged "start of big failed" || die "big starts without libvirt"
+    cluster_idle
+    # Pacemaker's history keeps only this later failure.
+    on "$DC" crm_resource --fail -r big --node "$DC"
     lab libvirtd "$DC" start
     LAB_POLL=1 lab_wait_until 60 has_resumed_twice || die "big stays down"
     vm_same_boot big
