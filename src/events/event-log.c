@@ -153,6 +153,15 @@ qm__ev_log_trim(GPtrArray *log)
     return secret || before - log->len > SLACK;
 }
 
+int64_t
+qm__ev_log_complete_since(const GPtrArray *log)
+{
+    const qm_ev *first =
+        log->len > 0 ? log->pdata[log->len - MIN(log->len, KEPT)] : NULL;
+
+    return first != NULL ? first->time_us : INT64_MAX;
+}
+
 GPtrArray *
 qm__ev_log_load(void)
 {

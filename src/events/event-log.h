@@ -25,6 +25,8 @@ GPtrArray *qm__ev_log_load(void);
 /* Sorts it, and removes what is duplicate, superseded or too much.  Pure.
  * Returns whether the files should be rewritten. */
 bool qm__ev_log_trim(GPtrArray *log);
+/* A trimmed log has lost no event after this time.  INT64_MAX: it is empty. */
+int64_t qm__ev_log_complete_since(const GPtrArray *log);
 /* Loads it, and rewrites the files if that is due. */
 GPtrArray *qm__ev_log_compact(void);
 /* A non-blocking descriptor that is readable after a change; or -1. */

@@ -50,7 +50,6 @@ typedef struct {
     GPid survey_pid;     /* 0: none is under way */
     guint daemons;       /* quickmigds in the cluster at the last look */
     int64_t news_at;  /* a node has left, or a vault has changed; 0: surveyed */
-    int fencing;      /* of qm__fencing_watch() */
     qm_kept *watcher; /* of disks */
     char *uplinks;    /* of qm__uplinks_poll() */
     bool foreground;
@@ -195,8 +194,6 @@ look_for_leavers(gpointer data)
             (void) survey(n);
         n->news_at = 0;
     }
-    if (now > n->daemons) /* it has a new boot */
-        qm__fencing_look(n->fencing);
     n->daemons = now;
     if (n->peer != NULL)
         qm__reporter_ensure();
@@ -231,7 +228,6 @@ serve(node *n)
     (void) g_unix_signal_add(SIGINT, on_signal, n);
     (void) qm__node_keep("--monitors", "cannot run monitors in quickmigd");
     n->watcher = qm__node_keep("--watch", "snapshots are noticed later");
-    n->fencing = qm__fencing_watch();
     qm__scratch_files_sweep(); /* after a crash of the node */
     qm__firmware_keep();
     qm__reconcile_begin();
@@ -288,10 +284,10 @@ spread_main(void)
     int64_t deadline = qm__deadline_in(OPEN_AT_MOST);
     g_autoptr(qm_cluster) cluster = NULL;
 
-    qm__reporter_ensure();
     if (qm__cluster_open(deadline, &cluster,
                          NULL)) /* or the first probe does */
         (void) qm__cluster_publish_boot(cluster, deadline, NULL);
+    qm__reporter_ensure(); /* the others then poll the boot id */
     return qm__spread_main();
 }
 

@@ -10,7 +10,6 @@
 #include "engine/engine.h"
 #include "engine/local.h"
 #include "hints/peer.h"
-#include "pacemaker/fence-watch.h"
 
 /* --- process.c --- */
 

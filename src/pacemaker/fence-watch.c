@@ -2,106 +2,89 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Records fencings as they happen: Pacemaker's history may be cleared before
- * the fenced node's VMs are started (cluster-noted.c).
+ * the fenced node's VMs are started (cluster-noted.c), and it ends with the
+ * last node.
  *
  * Runs on its own thread, which waits for the fencer.  A missed event is in the
- * history or stays unknown; nothing else depends on it.  A fencing is recorded
- * before the boot ids are polled again, so it applies to the previous boot.
+ * history or stays unknown; nothing else depends on it.  The fencer's source
+ * has the higher priority, so a fencing is recorded before the boot ids are
+ * polled again, and applies to the previous boot.
+ *
+ * stonith_dispatch() would do without a main loop, but it spins for ever if the
+ * fencer dies.
  */
 #include "config.h"
-#include <errno.h>
-#include <poll.h>
-#include <string.h>
-#include <unistd.h>
 #include <crm/crm.h>
 #include <crm/stonith-ng.h>
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "cluster.h"
 #include "fence-watch.h"
 
-#define FENCED     "st_notify_fence" /* T_STONITH_NOTIFY_FENCE */
-#define LOOK_MS    30000             /* between polls of the boot ids */
-#define AGAIN      (2 * QM_S)        /* while there is no fencer */
+#define FENCED     "st_notify_fence"      /* T_STONITH_NOTIFY_FENCE */
+#define LOST       "st_notify_disconnect" /* T_STONITH_NOTIFY_DISCONNECT */
+#define LOOK_S     30                     /* between polls of the boot ids */
+#define AGAIN      (2 * QM_S)             /* while there is no fencer */
 #define CALL_LIMIT (5 * QM_S)
 
-static GQueue fenced; /* names of nodes that are still to be recorded */
+static GMainLoop *loop; /* the thread's */
 
 static void
 on_fenced(stonith_t *fencer, stonith_event_t *event)
 {
-    if (event->result == pcmk_ok && event->target != NULL &&
-        (g_strcmp0(event->action, "off") == 0 ||
-         g_strcmp0(event->action, "reboot") == 0))
-        g_queue_push_tail(&fenced, g_strdup(event->target));
-}
+    const char *node = event->target;
+    g_autoptr(GError) why = NULL;
 
-/* stonith_dispatch() spins for ever on a closed connection.  So it never gets
- * one, and nothing slow runs inside it. */
-static bool
-dispatch(stonith_t *fencer, int events)
-{
-    bool connected = events == POLLIN && stonith_dispatch(fencer);
-
-    while (!g_queue_is_empty(&fenced)) {
-        g_autofree char *node = g_queue_pop_head(&fenced);
-        g_autoptr(GError) why = NULL;
-
-        if (qm__cluster_note_fencing(node, qm__deadline_in(CALL_LIMIT), &why))
-            qm__notice("%s was fenced: recorded", node);
-        else
-            qm__warning("%s was fenced, but that could not be recorded: %s",
-                        node, why->message);
-    }
-    return connected;
+    if (event->result != pcmk_ok || node == NULL ||
+        (g_strcmp0(event->action, "off") != 0 &&
+         g_strcmp0(event->action, "reboot") != 0))
+        return;
+    if (qm__cluster_note_fencing(node, qm__deadline_in(CALL_LIMIT), &why))
+        qm__notice("%s was fenced: recorded", node);
+    else
+        qm__warning("%s was fenced, but that could not be recorded: %s", node,
+                    why->message);
 }
 
 static void
-look(void)
+on_lost(stonith_t *fencer, stonith_event_t *event)
+{
+    g_main_loop_quit(loop);
+}
+
+static gboolean
+look(gpointer repeat)
 {
     g_autoptr(GError) why = NULL;
 
     if (!qm__cluster_note_boots(qm__deadline_in(CALL_LIMIT), &why))
         qm__info("cannot record the nodes' boot IDs: %s", why->message);
+    return GPOINTER_TO_INT(repeat);
 }
 
-/* Until the fencer is gone. */
-static void
-listen_to(stonith_t *fencer, int fd, int wake)
+static bool
+subscribe(stonith_t *fencer)
 {
-    struct pollfd p[] = {{.fd = fd, .events = POLLIN | POLLRDHUP},
-                         {.fd = wake, .events = POLLIN}};
-    uint64_t times;
-    int n;
-
-    look();
-    do {
-        n = poll(p, G_N_ELEMENTS(p), LOOK_MS);
-        if (n < 0 && errno != EINTR)
-            return;
-        if (n > 0 && p[0].revents != 0 && !dispatch(fencer, p[0].revents))
-            return;
-        if (n > 0 && p[1].revents != 0)
-            (void) !read(wake, &times, sizeof times); /* only that it was */
-        if (n == 0 || (n > 0 && p[1].revents != 0))
-            look();
-    } while (true);
+    return fencer->cmds->register_notification(fencer, LOST, on_lost) ==
+               pcmk_ok &&
+           fencer->cmds->register_notification(fencer, FENCED, on_fenced) ==
+               pcmk_ok;
 }
 
 static gpointer
-watch(gpointer data)
+watch(gpointer unused)
 {
-    int wake = GPOINTER_TO_INT(data), fd;
-
+    loop = g_main_loop_new(NULL, FALSE);
+    (void) g_timeout_add_seconds(LOOK_S, look, GINT_TO_POINTER(TRUE));
     for (;;) {
         stonith_t *fencer = stonith_api_new();
 
         if (fencer != NULL &&
-            fencer->cmds->connect(fencer, "quickmigd", &fd) == pcmk_ok) {
-            if (fencer->cmds->register_notification(fencer, FENCED,
-                                                    on_fenced) == pcmk_ok)
-                listen_to(fencer, fd, wake);
+            fencer->cmds->connect(fencer, "quickmigd", NULL) == pcmk_ok) {
+            if (subscribe(fencer)) {
+                qm__fencing_look();
+                g_main_loop_run(loop);
+            }
             (void) fencer->cmds->disconnect(fencer); /* freed next */
         }
         stonith_api_delete(fencer);
@@ -110,24 +93,20 @@ watch(gpointer data)
     return NULL;
 }
 
-int
+void
 qm__fencing_watch(void)
 {
-    int wake = qm__event_new();
-    GThread *thread = wake < 0 ? NULL
-                               : g_thread_try_new("qm-fencing", watch,
-                                                  GINT_TO_POINTER(wake), NULL);
+    g_autoptr(GError) why = NULL;
+    GThread *thread = g_thread_try_new("qm-fencing", watch, NULL, &why);
 
     if (thread == NULL)
-        qm__warning("cannot record fencing events: %s", g_strerror(errno));
+        qm__warning("cannot record fencing events: %s", why->message);
     else
-        g_thread_unref(thread); /* it ends with the daemon */
-    return wake;
+        g_thread_unref(thread); /* it ends with the process */
 }
 
 void
-qm__fencing_look(int wake)
+qm__fencing_look(void)
 {
-    if (wake >= 0)
-        qm__event_set(wake);
+    (void) g_idle_add(look, GINT_TO_POINTER(FALSE));
 }

@@ -4,12 +4,12 @@
 #define QM_PACEMAKER_FENCE_WATCH_H
 
 /*
- * quickmigd's listener for fencing events.
+ * The listener for fencing events.
  */
 
-/* Starts the listener.  Returns the handle for qm__fencing_look(). */
-int qm__fencing_watch(void);
+/* Starts it.  It takes GLib's default main context for itself. */
+void qm__fencing_watch(void);
 /* A node has joined: polls the boot ids now. */
-void qm__fencing_look(int wake);
+void qm__fencing_look(void);
 
 #endif

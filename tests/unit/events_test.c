@@ -131,6 +131,18 @@ commands_displace_no_incident(void **state)
 }
 
 static void
+a_full_log_does_not_vouch_for_older_times(void **state)
+{
+    assert_int_equal(qm__ev_log_complete_since(events), INT64_MAX);
+    add(1, QM_EV_COMMAND, "root", "n1", NULL);
+    assert_int_equal(qm__ev_log_complete_since(events), AT(1));
+    for (int s = 2; s < 5000; s++)
+        add(s, QM_EV_NODE_FENCED, "n2", NULL, NULL);
+    (void) qm__ev_log_trim(events);
+    assert_int_equal(qm__ev_log_complete_since(events), AT(1000));
+}
+
+static void
 text_stays_text(void **state)
 {
     g_autoptr(qm_notification) n =
@@ -274,6 +286,8 @@ main(void)
         cmocka_unit_test_setup(a_new_problem_needs_a_new_acknowledgement,
                                setup),
         cmocka_unit_test_setup(commands_displace_no_incident, setup),
+        cmocka_unit_test_setup(a_full_log_does_not_vouch_for_older_times,
+                               setup),
         cmocka_unit_test(text_stays_text),
         cmocka_unit_test(urls),
         cmocka_unit_test(damage_and_a_full_disk),

@@ -55,29 +55,42 @@ is_idle(round_state *r)
 
 /* --- nodes --------------------------------------------------------------- */
 
-/* 0: there is none that the log lacks.  Those from before the log began are no
- * news.  Pacemaker's history ends with the last node, but quickmigd's note
- * survives that. */
+/* Fencings from before the log began are no news. */
+static bool
+log_lacks(const qm_inspection *in, const char *node, int64_t fenced_us)
+{
+    int64_t lately =
+        MAX(in->began_us - ALERT, g_get_real_time() - 2 * ALL_FENCINGS);
+
+    QM_EACH_IN (const qm_ev, ev, in->log)
+        if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
+            ev->time_us + QM_CLOCK_TOLERANCE >= fenced_us)
+            return false;
+    return fenced_us > MIN(lately, qm__ev_log_complete_since(in->log));
+}
+
+/* Pacemaker's history ends with the last node, but the note survives that. */
+static int64_t
+noted_fencing(const char *node)
+{
+    uint8_t boot[QM_UUID_LEN];
+    int64_t fenced_us;
+
+    qm__noted_fencing(node, &fenced_us, boot);
+    return fenced_us;
+}
+
+/* 0: there is none that the log lacks. */
 static int64_t
 new_fencing(const qm_inspection *in, const char *node)
 {
-    int64_t fenced_us = 0, noted_us, since = in->began_us - ALERT;
-    uint8_t boot[QM_UUID_LEN];
+    int64_t fenced_us = 0, noted_us = noted_fencing(node);
     bool pending;
 
     (void) qm__fencing_history(node, qm__op_deadline(&context), &fenced_us,
                                &pending, NULL); /* or in the next round */
-    qm__noted_fencing(node, &noted_us, boot);
     fenced_us = MAX(fenced_us, noted_us);
-    QM_EACH_IN (const qm_ev, ev, in->log) {
-        if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
-            ev->time_us + QM_CLOCK_TOLERANCE >= fenced_us)
-            return 0;
-        since = MIN(since, ev->time_us);
-    }
-    return fenced_us > MAX(since, g_get_real_time() - 2 * ALL_FENCINGS)
-               ? fenced_us
-               : 0;
+    return log_lacks(in, node, fenced_us) ? fenced_us : 0;
 }
 
 static void
@@ -106,9 +119,16 @@ left_at(qm_inspection *in, const qm_status_node *n)
     return left;
 }
 
+/* The fencing comes first, because the failure is sent at once. */
+static void
+record_outage(qm_inspection *in, const char *node, int64_t left, int64_t fenced)
+{
+    qm__problem_record(in, fenced, QM_EV_NODE_FENCED, node, NULL, NULL);
+    record_failure(in, node, MIN(left != 0 ? left : fenced, fenced - 1));
+}
+
 /* Two nodes that lose each other both see the other one fail, so a failure
- * counts once it is fenced.  The fencing is recorded first, because the failure
- * is sent at once. */
+ * counts once it is fenced. */
 static bool
 record_fencing(qm_inspection *in, const qm_status_node *n, int64_t left)
 {
@@ -116,11 +136,9 @@ record_fencing(qm_inspection *in, const qm_status_node *n, int64_t left)
                          ? new_fencing(in, n->name)
                          : 0;
 
-    if (fenced == 0)
-        return false;
-    qm__problem_record(in, fenced, QM_EV_NODE_FENCED, n->name, NULL, NULL);
-    record_failure(in, n->name, MIN(left != 0 ? left : fenced, fenced - 1));
-    return true;
+    if (fenced != 0)
+        record_outage(in, n->name, left, fenced);
+    return fenced != 0;
 }
 
 static void
@@ -338,4 +356,23 @@ qm__inspect_cluster(void *inspection)
         inspect_minority(&r);
     qm__snapshot_clear(&r.snapshot);
     qm__inspection_end(r.in);
+}
+
+/* Fencings since this reporter's start are left to the first one. */
+void
+qm__inspect_notes(void *inspection)
+{
+    qm_inspection *in = inspection;
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_load(qm__op_deadline(&context), &cib, NULL))
+        return;
+    qm__inspection_begin(in, 0);
+    QM_EACH (n, cib->nodes) {
+        int64_t fenced = noted_fencing(n->name);
+
+        if (fenced < in->began_us && log_lacks(in, n->name, fenced))
+            record_outage(in, n->name, 0, fenced);
+    }
+    qm__inspection_end(in);
 }

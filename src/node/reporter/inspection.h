@@ -48,6 +48,7 @@ void qm__problem_gone(qm_inspection *in, int64_t age, qm_ev_type type,
 
 /* The errands; each gets its qm_inspection. */
 void qm__inspect_cluster(void *inspection);
+void qm__inspect_notes(void *inspection);
 void qm__inspect_storage(void *inspection);
 
 #endif

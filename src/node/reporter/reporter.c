@@ -22,6 +22,7 @@
 #include "ops/registry.h"
 #include "outbox.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/fence-watch.h"
 #include "replica.h"
 #include "reporter.h"
 
@@ -36,6 +37,7 @@
 #define FIRST_STORAGE (60 * QM_S)
 #define FIRST_VAULTS  (300 * QM_S)
 #define WITNESS_EVERY (10 * QM_S)
+#define NOTES_STEP    (30 * QM_S) /* from one reporter's turn to the next */
 #define HUNG_S        180
 
 typedef struct {
@@ -43,7 +45,7 @@ typedef struct {
     int64_t token; /* corosync notices a failure after that time */
     qm_replica replica;
     qm_outbox outbox;
-    qm_inspection cluster, storage;
+    qm_inspection cluster, storage, notes;
     GHashTable *left; /* for the next inspection */
     int64_t cib_read_at, settled_at, witness_at;
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
@@ -147,6 +149,7 @@ on_message(void *opaque, const qm_mesh_peer *from, const char *text,
 
     if (is_new) {
         r->replica.announce_at = 0;
+        qm__fencing_look();
         if (r->outbox.rank > 0)
             g_hash_table_remove(r->left, from->name);
     }
@@ -193,6 +196,18 @@ start_inspections(reporter *r)
         qm__errand_start(&r->storage.errand, qm__inspect_storage, &r->storage);
 }
 
+/* The first reporter may be the node that was fenced before all nodes stopped.
+ * So each further one checks its own notes once, in turn. */
+static void
+inspect_notes(reporter *r)
+{
+    if (r->notes.began_us != 0 ||
+        !qm__passed(r->settled_at + r->outbox.rank * NOTES_STEP))
+        return;
+    r->notes.began_us = r->cluster.began_us;
+    qm__errand_start(&r->notes.errand, qm__inspect_notes, &r->notes);
+}
+
 /* Pacemaker starts quickmigd here only after it has stopped on a node that is
  * leaving.  If that node has lost its storage, it waits for our answer. */
 static void
@@ -225,6 +240,8 @@ serve(reporter *r)
         if (r->has_key && qm__passed(r->settled_at)) {
             if (r->outbox.rank == 0)
                 start_inspections(r);
+            else
+                inspect_notes(r);
             qm__outbox_poll(&r->outbox, r->replica.log, r->changed);
             r->changed = false;
         }
@@ -280,6 +297,7 @@ qm__reporter_main(void)
         qm__warning("cannot record events: %s", why->message);
         return EXIT_FAILURE;
     }
+    qm__fencing_watch();
     serve(&r);
     _exit(EXIT_SUCCESS); /* an errand may still run */
 }
