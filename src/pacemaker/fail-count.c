@@ -17,9 +17,9 @@
 #define CODE_GENERIC 1 /* OCF_ERR_GENERIC */
 
 static char *
-name_of(const char *resource)
+name_of(const char *resource, const char *operation)
 {
-    return g_strdup_printf("fail-count-%s#asyncmon_0", resource);
+    return g_strdup_printf("fail-count-%s#%s_0", resource, operation);
 }
 
 /* 0: there is none. */
@@ -64,7 +64,7 @@ static bool
 count_begin(const char *resource, const char *node, int64_t deadline,
             int *ret_before, GError **error)
 {
-    g_autofree char *name = name_of(resource);
+    g_autofree char *name = name_of(resource, "asyncmon");
     int before;
 
     if (!get(name, node, deadline, &before, error))
@@ -82,7 +82,7 @@ static bool
 count_end(const char *resource, const char *node, bool told, int before,
           int64_t deadline, GError **error)
 {
-    g_autofree char *name = name_of(resource);
+    g_autofree char *name = name_of(resource, "asyncmon");
     int64_t until = MIN(deadline, qm__deadline_in(COUNTED));
     int now = before - 1;
 
@@ -181,7 +181,7 @@ qm__retries_are_configured(const qm_cib *cib, const char *resource)
 static bool
 is_banned_by_start(const qm_cib *cib, const char *resource, const char *node)
 {
-    g_autofree char *name = g_strdup_printf("fail-count-%s#start_0", resource);
+    g_autofree char *name = name_of(resource, "start");
     const char *count = qm__cib_transient(cib, node, name);
 
     return count != NULL && qm__cib_score(count) >= QM_SCORE_INFINITY;

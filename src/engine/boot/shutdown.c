@@ -52,6 +52,7 @@ typedef struct {
     bool yield;
     bool agent_asked;
     unsigned rounds;
+    int64_t next_query; /* the engine's, when is_fenced_next() last asked */
 } waiting;
 
 /* A paused or sleeping guest's agent hears nothing until the guest runs again.
@@ -69,6 +70,16 @@ ask_agent_once(waiting *w, int64_t limit)
     w->agent_asked = true;
 }
 
+/* It loads the CIB, so only once for each query of qm__engine_no_failover(). */
+static bool
+is_fenced_next(waiting *w)
+{
+    bool due = w->next_query != w->e->next_query;
+
+    w->next_query = w->e->next_query;
+    return due && qm__engine_awaits_fencing(w->e);
+}
+
 static bool
 keep_waiting(void *opaque, GError **error)
 {
@@ -82,8 +93,7 @@ keep_waiting(void *opaque, GError **error)
         return qm__fail(error, QM_ERROR_CANCELLED, "poweroff was requested");
     if (!qm__engine_may_continue(e, error))
         return false;
-    if (qm__engine_no_failover(e, &why) ||
-        !(w->yield || qm__engine_awaits_fencing(e)))
+    if (qm__engine_no_failover(e, &why) || !(w->yield || is_fenced_next(w)))
         return true;
     return qm__propagate(error, &why);
 }
