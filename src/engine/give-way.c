@@ -92,7 +92,8 @@ static struct {
 } hung;
 
 /* A node that has joined meanwhile runs no quickmigd until this action ends, so
- * it cannot offer a takeover.  That alone must cost no guest its memory. */
+ * it cannot offer a takeover.  That alone must cost no guest its memory, so a
+ * node that is leaving keeps waiting, and counts on the new one instead. */
 static bool
 must_stop_waiting(int64_t silence)
 {

@@ -69,8 +69,8 @@ static bool
 power_off(const qm_pass *p, qm_pass_vm *vm, GError **error)
 {
     qm__warning(
-        "%s: a disk has been unreachable for %" PRIi64 " s, and another "
-        "node reaches it: powering the guest off for a failover",
+        "%s: a disk has been unreachable for %" PRIi64 " s, and Pacemaker "
+        "would start the VM elsewhere: powering the guest off for a failover",
         vm->view.resource, (p->node.now - vm->view.storage.since) / QM_S);
     (void) qm__vm_kill(vm->note.uuid, QM_KILL_NO_DISK); /* or it has ended */
     return true;
@@ -159,9 +159,10 @@ update_fencing(const qm_pass *p, GError **error)
         return true;
     qm__warning(
         "%s",
-        wanted ? "this node has lost the storage of all its guests, and other "
-                 "nodes reach it: asking Pacemaker to fence this node"
-               : "withdrawing the request to fence this node");
+        wanted
+            ? "this node has lost the storage of all its guests, and Pacemaker "
+              "would start them elsewhere: asking it to fence this node"
+            : "withdrawing the request to fence this node");
     return qm__own_fencing_request(wanted, qm__deadline_in(QM_PASS_CALL),
                                    error);
 }

@@ -3,7 +3,8 @@
 /*
  * Invariants: only a failover interrupts a transition.  A guest loses its
  * memory only if its own disk is lost, and another node would boot it.
- * tests/model/storage-loss.pml is the model of the second.
+ * tests/model/storage-loss.pml is the model of the second.  It does not cover
+ * the shutdown of the guest's node; see may_take_over() in destinations.c.
  */
 #include "config.h"
 #include "base/each.h"
