@@ -9,6 +9,7 @@
 #include "pacemaker/read-cache.h"
 #include "ops/cluster/resource-wait.h"
 #include "pacemaker/probe-history.h"
+#include "pacemaker/simulate/simulation.h"
 
 #define PROGRAM QM_LIBEXECDIR "/quickmig/quickmig-handover"
 #define STEPS   4  /* that it may make, each with all of the time */
@@ -153,9 +154,24 @@ qm__resource_release_or_warn(const qm_op_context *ctx, const char *id)
                     id, id, why->message);
 }
 
-/* While a resource's state is unknown, Pacemaker stops those that depend on it
- * by a group or constraint.  So all resources are briefly unmanaged, through a
- * default that expires if this command dies. */
+/* While a resource's state is unknown, Pacemaker stops those that depend on it,
+ * and gives its capacity to others.  Also true if the scheduler cannot tell. */
+static bool
+probe_affects_others(const qm_op_context *ctx, const char *id)
+{
+    g_autoptr(qm_simulation) s = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, NULL) ||
+        !qm__simulation_new(cib, &s, NULL) ||
+        qm__simulation_node(s, id) == NULL)
+        return true;
+    qm__simulation_stopped(s, id);
+    return !qm__simulation_step(s, NULL) || qm__simulation_effects(s)->len > 0;
+}
+
+/* Unmanages all resources, through a default that expires if this command dies.
+ * That also holds up failovers, so it is avoided where possible. */
 static bool
 calm_others(GError **error)
 {
@@ -180,17 +196,16 @@ qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
     const qm_expected_probe sight = {
         .id = id, .provider = provider, .node = node};
     g_autoptr(GError) why = NULL;
-    bool ok;
+    bool calm = node != NULL && probe_affects_others(ctx, id), ok;
 
-    if (node != NULL &&
-        (!await_shutdowns(ctx, deadline, error) || !calm_others(error)))
+    if (calm && (!await_shutdowns(ctx, deadline, error) || !calm_others(error)))
         return false;
     ok =
         qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
         qm__await_expected(ctx, &sight, deadline, error);
     if (ok && node != NULL) /* if this fails, quickmigd does it later */
         (void) qm__probe_duplicates_remove(qm__op_deadline(ctx), NULL);
-    if (node != NULL && !qm__cib_remove("meta_attributes", CALM, &why))
+    if (calm && !qm__cib_remove("meta_attributes", CALM, &why))
         qm__op_warn(ctx, "%s; in a minute it ends by itself", why->message);
     return ok;
 }

@@ -20,7 +20,7 @@ COLD_COMMANDS = "poweroff", "shutdown", "reboot"
 LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
              "//nvpair[@name='terminate' or @name='is-managed' or "
              "@name='maintenance' or @name='quickmig-vault-mover']")
-UNMANAGED = ("(//primitive[@id=$id] | //rsc_defaults)//nvpair["
+UNMANAGED = ("//primitive[@id=$id]//nvpair["
              "@name='is-managed' or @name='maintenance']")
 # These keep no VM down, and stay if their command was killed or timed out.
 OF_COMMANDS = ("//rsc_location[starts-with(@id, 'cli-')] | "
