@@ -268,13 +268,15 @@ class ChaosLab(benchlab.Lab):
                                        "-p", "target-role", "-v",
                                        "Started" if started else "Stopped"))
 
-    def fenced(self, since, until):
-        """(time, node) of fencings that said that they had been done."""
+    def fenced(self, since, until, by_others=False):
+        """(time, node) of fencings that said that they had been done.  A node
+        fences itself only if it is alone."""
         found = []
         for line in (self.dir / "fence.log").read_text().splitlines():
-            match = re.search(r" ms=(\d+) event=done .*node=(\S+) .*"
-                              r"verdict=ok", line)
-            if match and since <= int(match[1]) / 1000 <= until:
+            match = re.search(r" ms=(\d+) event=done .*node=(\S+) "
+                              r"by=(\S+) .*verdict=ok", line)
+            if (match and since <= int(match[1]) / 1000 <= until and
+                    not (by_others and match[2] == match[3])):
                 found.append((int(match[1]) / 1000, match[2]))
         return found
 
