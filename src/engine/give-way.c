@@ -39,6 +39,13 @@ qm__engine_no_failover(qm_engine *e, GError **error)
 }
 
 bool
+qm__engine_delays_fencing(qm_engine *e)
+{
+    return !qm__engine_no_failover(e, NULL) &&
+           e->failover->code == QM_ERROR_LOST;
+}
+
+bool
 qm__engine_may_continue(void *engine, GError **error)
 {
     qm_engine *e = engine;
@@ -99,9 +106,11 @@ must_stop_waiting(int64_t silence)
 {
     int64_t deadline = qm__deadline_in(QUERY_TIME);
     bool lasts = silence > QM_OUTAGE_PATIENCE;
+    g_autoptr(GError) why = NULL;
 
-    if (!qm__cluster_no_failover(hung.resource, deadline, NULL))
-        return lasts || !qm__node_may_be_leaving(deadline);
+    if (!qm__cluster_no_failover(hung.resource, deadline, &why))
+        return (lasts && why->code == QM_ERROR_LOST) ||
+               !qm__node_may_be_leaving(deadline);
     return lasts && qm__node_awaits_probes(deadline) &&
            !qm__node_may_be_leaving(deadline);
 }

@@ -13,8 +13,11 @@
 
 /* CANCELLED: a failover waits for this action. */
 bool qm__engine_no_failover(qm_engine *e, GError **error);
-/* CANCELLED: one does, and the action has arranged to finish its work later.
- * It is a qm_keep_going. */
+/* A node's failover does.  The restart of a VM that has crashed is never worth
+ * another guest's memory. */
+bool qm__engine_delays_fencing(qm_engine *e);
+/* CANCELLED: a failover waits, and the action has arranged to finish its work
+ * later. It is a qm_keep_going. */
 bool qm__engine_may_continue(void *engine, GError **error);
 /* The same, but also CANCELLED if a node has left the cluster. */
 bool qm__migration_may_continue(qm_engine *e, GError **error);

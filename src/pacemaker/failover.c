@@ -92,7 +92,7 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
         if ((n->unclean ||
              (n->shutdown && qm__node_wants_fencing(n->name, deadline))) &&
             !qm__cannot_fence(status, n->name))
-            return qm__fail(error, QM_ERROR_CANCELLED,
+            return qm__fail(error, QM_ERROR_LOST,
                             "the failover of node %s is waiting", n->name);
     QM_EACH (r, status->resources)
         if (is_unrecovered(r, own) &&

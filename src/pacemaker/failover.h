@@ -12,7 +12,7 @@
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
 
-/* CANCELLED: a node has failed and is not fenced yet, or a running VM that
+/* LOST: a node has failed and is not fenced yet.  CANCELLED: a running VM that
  * no constraint ties to @own has failed.  true also when Pacemaker does not
  * answer. */
 bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);

@@ -186,6 +186,21 @@ qm__engine_awaits_fencing(const qm_engine *e)
                                   qm__engine_call(e, e->t.end));
 }
 
+/* A guest whose disks hang cannot shut down, so the stop would end no sooner.
+ */
+static bool
+can_hasten_failover(qm_engine *e)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    qm_local vm;
+
+    if (!qm__engine_delays_fencing(e))
+        return false;
+    if (qm__engine_identify(e, &vm))
+        hung = qm__outage_of_guest(vm.uuid);
+    return hung == NULL || qm__engine_awaits_fencing(e);
+}
+
 /* A stop that cannot be postponed costs the guest its memory, so it waits for
  * longer. */
 bool
@@ -197,7 +212,7 @@ qm__engine_is_patient(qm_engine *e)
         return qm__engine_no_failover(e, NULL) ||
                (!qm__engine_is_repeatable(e) && !qm__engine_awaits_fencing(e));
     return e->scheduled && !qm__passed(e->t.storage) &&
-           !qm__engine_is_repeatable(e) && qm__engine_no_failover(e, NULL);
+           !qm__engine_is_repeatable(e) && !can_hasten_failover(e);
 }
 
 bool
