@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "agent.h"
 #include "base/log.h"
+#include "base/patience.h"
 #include "engine/outage/share-outage.h"
 #include "engine/action/in-place.h"
 #include "pacemaker/cib.h"
@@ -213,6 +214,8 @@ may_reach_storage(const qm_agent *a, GError **error)
 static bool
 begin_start(qm_engine *e, GError **error)
 {
+    if (!qm__is_later())
+        qm__silent_targets_give_way();
     qm__engine_start_begins(e);
     return qm__engine_open_patiently(e, error);
 }
@@ -346,6 +349,27 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
     }
 }
 
+static bool
+always(int64_t silence)
+{
+    return true;
+}
+
+/* The stop that follows a start which has just failed for its storage needs no
+ * vault, and the failover for which that start gave way may wait for it, too.
+ */
+static bool
+open_to_stop(qm_agent *a, GError **error)
+{
+    bool ok;
+
+    if (qm__start_has_just_failed(a->engine))
+        qm__patience_ends_if(always);
+    ok = open_patiently(a, NULL, error);
+    qm__patience_ends_if(NULL);
+    return ok;
+}
+
 ocf_code
 qm__do_stop(qm_agent *a)
 {
@@ -359,7 +383,7 @@ qm__do_stop(qm_agent *a)
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
     } else if (!qm__stop_await_disks(a->engine, &error)) {
         code = qm__agent_failed(a, error);
-    } else if (!may_reach_storage(a, &why) || !open_patiently(a, NULL, &why)) {
+    } else if (!may_reach_storage(a, &why) || !open_to_stop(a, &why)) {
         qm__error("stop of %s: %s", a->resource, why->message);
         if (!qm__engine_stop_blind(a->engine, &error))
             code = qm__agent_failed(a, error);

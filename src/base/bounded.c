@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <pthread.h>
 #include "bounded.h"
+#include "patience.h"
 #include "timeouts.h"
 
 typedef struct {
@@ -79,12 +80,34 @@ start(call *c)
     return true;
 }
 
-bool
-qm__bounded(const char *what, qm_bounded_fn fn, void *box, GDestroyNotify clear,
-            int64_t deadline, GError **error)
+/* With the mutex held.  The clock of @deadline may be a test's. */
+static void
+await(call *c, int64_t deadline)
+{
+    int64_t now = g_get_monotonic_time();
+    int64_t limit = now + MIN(qm__remaining(deadline), G_MAXINT64 - now);
+
+    while (!c->done && g_cond_wait_until(&c->ended, &c->mutex, limit))
+        ;
+}
+
+static void
+await_storage(call *c, int64_t deadline)
+{
+    int64_t since = qm__now(), slice;
+
+    do {
+        slice = qm__patience_slice(deadline);
+        await(c, slice);
+    } while (!c->done && slice < deadline &&
+             !qm__patience_ends(qm__now() - since));
+}
+
+static bool
+bounded(const char *what, qm_bounded_fn fn, void *box, GDestroyNotify clear,
+        void (*wait)(call *, int64_t), int64_t deadline, GError **error)
 {
     int64_t began = g_get_monotonic_time();
-    int64_t limit = began + MIN(qm__remaining(deadline), G_MAXINT64 - began);
     call *c = g_atomic_rc_box_new0(call);
     bool ok = false;
 
@@ -99,8 +122,7 @@ qm__bounded(const char *what, qm_bounded_fn fn, void *box, GDestroyNotify clear,
         goto out;
     }
     g_mutex_lock(&c->mutex);
-    while (!c->done && g_cond_wait_until(&c->ended, &c->mutex, limit))
-        ;
+    wait(c, deadline);
     ok = c->done && c->ok;
     if (!c->done)
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
@@ -112,4 +134,18 @@ qm__bounded(const char *what, qm_bounded_fn fn, void *box, GDestroyNotify clear,
 out:
     g_atomic_rc_box_release_full(c, call_clear);
     return ok;
+}
+
+bool
+qm__bounded(const char *what, qm_bounded_fn fn, void *box, GDestroyNotify clear,
+            int64_t deadline, GError **error)
+{
+    return bounded(what, fn, box, clear, await, deadline, error);
+}
+
+bool
+qm__bounded_storage(const char *what, qm_bounded_fn fn, void *box,
+                    GDestroyNotify clear, int64_t deadline, GError **error)
+{
+    return bounded(what, fn, box, clear, await_storage, deadline, error);
 }

@@ -21,6 +21,10 @@ typedef bool (*qm_bounded_fn)(void *box, GError **error);
  * Errors: @fn's own, TIMEOUT. */
 bool qm__bounded(const char *what, qm_bounded_fn fn, void *box,
                  GDestroyNotify clear, int64_t deadline, GError **error);
+/* The same for a call to storage, which qm__patience_ends_if() cuts short. */
+bool
+qm__bounded_storage(const char *what, qm_bounded_fn fn, void *box,
+                    GDestroyNotify clear, int64_t deadline, GError **error);
 
 /* g_thread_try_new() for a thread that takes no signals: those are the main
  * thread's business. */

@@ -1,11 +1,20 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <errno.h>
 #include "patience.h"
 #include "share.h"
 
 #define PAUSE (200 * QM_MS)
 #define ALL   INT64_MAX
+
+#define SILENT (5 * QM_S) /* twice as long as a slow target's barrier */
+#define SLICE  QM_S
+
+typedef bool (*impatience)(int64_t silence);
+
+static impatience ends_if; /* atomic */
+static int ended;          /* atomic; the last answer of ends_if */
 
 /* For how long a failure is taken for a passing one.  What is not listed does
  * not pass by itself. */
@@ -24,6 +33,55 @@ static const struct {
     {QM_ERROR_AUTH, 0, 10 * QM_S, true},
 };
 
+void
+qm__patience_ends_if(impatience condition)
+{
+    g_atomic_pointer_set(&ends_if, condition);
+    g_atomic_int_set(&ended, false);
+}
+
+/* The calls that clean up would otherwise each wait for as long again. */
+bool
+qm__patience_ends(int64_t silence)
+{
+    impatience condition = g_atomic_pointer_get(&ends_if);
+    bool ends;
+
+    if (condition == NULL ||
+        silence < (qm__patience_has_ended() ? SLICE : SILENT))
+        return false;
+    ends = condition(silence);
+    g_atomic_int_set(&ended, ends);
+    return ends;
+}
+
+int64_t
+qm__patience_slice(int64_t deadline)
+{
+    return g_atomic_pointer_get(&ends_if) != NULL
+               ? MIN(deadline, qm__deadline_in(SLICE))
+               : deadline;
+}
+
+bool
+qm__patience_has_ended(void)
+{
+    return g_atomic_int_get(&ended);
+}
+
+int
+qm__patience_poll(struct pollfd *fds, nfds_t count, int64_t deadline)
+{
+    int64_t since = qm__now();
+    int n;
+
+    do {
+        n = poll(fds, count, qm__remaining_ms(qm__patience_slice(deadline)));
+    } while ((n == 0 || (n < 0 && errno == EINTR)) && !qm__passed(deadline) &&
+             !qm__patience_ends(qm__now() - since));
+    return n < 0 && errno == EINTR ? 0 : n;
+}
+
 bool
 qm__patience_lasts(qm_patience *p, const GError *why)
 {
@@ -39,7 +97,8 @@ qm__patience_lasts(qm_patience *p, const GError *why)
         if ((int) limits[i].code == why->code &&
             !(p->urgent && limits[i].denial))
             limit = p->known ? limits[i].known : limits[i].unknown;
-    return now - p->since < limit;
+    return now - p->since < limit && !qm__patience_has_ended() &&
+           !qm__patience_ends(now - p->since);
 }
 
 bool

@@ -11,6 +11,7 @@
  * for as long as there is time.  One that never worked may be a typing error,
  * which has to be told soon.
  */
+#include <poll.h>
 #include <quickmig/error.h>
 #include "timeouts.h"
 
@@ -26,5 +27,18 @@ typedef struct {
 bool qm__patience_lasts(qm_patience *p, const GError *why);
 /* The same, after a pause that lets the other side come up. */
 bool qm__patience_again(qm_patience *p, const GError *why);
+
+/* While @condition holds, this process stops waiting for an iSCSI target or a
+ * Ceph cluster that has been silent for some seconds, as if its deadline had
+ * passed.  Any thread may call it, with those µs.  NULL: it waits again.  For
+ * file servers, see qm__share_give_up_if(). */
+void qm__patience_ends_if(bool (*condition)(int64_t silence));
+/* A wait asks this whenever qm__patience_slice() has passed. */
+bool qm__patience_ends(int64_t silence);
+int64_t qm__patience_slice(int64_t deadline);
+/* A wait has ended that way, so it should not be repeated. */
+bool qm__patience_has_ended(void);
+/* poll() for an answer from storage.  0: give up. */
+int qm__patience_poll(struct pollfd *fds, nfds_t count, int64_t deadline);
 
 #endif

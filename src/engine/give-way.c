@@ -7,10 +7,12 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "engine-private.h"
 #include "give-way.h"
 #include "pacemaker/failover.h"
+#include "base/patience.h"
 #include "base/share.h"
 
 #define INTERVAL     (3 * QM_S)
@@ -134,6 +136,18 @@ qm__hung_calls_give_way(const char *resource)
 
     hung.resource = g_intern_string(resource);
     qm__share_give_up_if(delays_failover);
+}
+
+static bool
+delays_failover_and_is_retried(int64_t silence)
+{
+    return qm__daemon_runs() && delays_failover(silence);
+}
+
+void
+qm__silent_targets_give_way(void)
+{
+    qm__patience_ends_if(delays_failover_and_is_retried);
 }
 
 /* migrate_to then decides for itself. */

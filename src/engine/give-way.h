@@ -32,6 +32,9 @@ bool qm__migration_give_way(qm_engine *e, GError **why);
 /* From now on, this process waits for a hung file server only while no failover
  * waits for it. */
 void qm__hung_calls_give_way(const char *resource);
+/* After that: the same for an iSCSI target or Ceph, if quickmigd runs.  Only
+ * for a start, which has no guest's memory to lose, and is retried. */
+void qm__silent_targets_give_way(void);
 /* migrate_to waits for this worker, so it gives way from now on. */
 void qm__precopy_is_awaited(qm_engine *e);
 

@@ -20,6 +20,7 @@
 #include "vault-format.h"
 #include "vault-internal.h"
 #include "vault-relocate.h"
+#include "base/patience.h"
 #include "base/share.h"
 
 #define RETRY_MIN_US (5 * 1000)
@@ -301,7 +302,8 @@ qm_vault_acquire(qm_vault *v, qm_right_fn right, void *opaque, int64_t deadline,
             *ret_record = query.record;
             return true;
         }
-        if (!may_retry(why) || qm__passed(deadline) || qm__share_gave_up()) {
+        if (!may_retry(why) || qm__passed(deadline) || qm__share_gave_up() ||
+            qm__patience_has_ended()) {
             g_propagate_error(error, g_steal_pointer(&why));
             g_prefix_error(error, "acquiring the vault: ");
             return prefix(v, error);

@@ -83,6 +83,32 @@ another_failure_counts_anew(void **state)
     assert_false(qm__patience_lasts(&p, no_lun));
 }
 
+static bool failover_waits;
+
+static bool
+is_in_the_way(int64_t silence)
+{
+    return failover_waits;
+}
+
+static void
+a_failover_ends_it(void **state)
+{
+    qm__patience_ends_if(is_in_the_way);
+    assert_int_equal(waits((qm_patience){.known = true}, QM_ERROR_IO), 60);
+    failover_waits = true;
+    assert_false(qm__patience_ends(4 * QM_S));
+    assert_int_equal(waits((qm_patience){.known = true}, QM_ERROR_IO), 5);
+    /* The cleanup does not wait again, but storage that answers is used. */
+    assert_int_equal(waits((qm_patience){.known = true}, QM_ERROR_IO), 0);
+    assert_false(qm__patience_ends(QM_S / 2));
+    assert_true(qm__patience_ends(QM_S));
+    failover_waits = false;
+    assert_false(qm__patience_ends(QM_S));
+    assert_false(qm__patience_has_ended());
+    qm__patience_ends_if(NULL);
+}
+
 int
 main(void)
 {
@@ -90,6 +116,7 @@ main(void)
         cmocka_unit_test(how_long),
         cmocka_unit_test(urgent_denial_is_final),
         cmocka_unit_test(another_failure_counts_anew),
+        cmocka_unit_test(a_failover_ends_it),
     };
 
     qm__set_clock(clock_us);

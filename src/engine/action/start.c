@@ -8,6 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/fail.h"
+#include "base/patience.h"
 #include "base/refuse.h"
 #include "base/cause.h"
 #include "base/crash.h"
@@ -294,7 +295,8 @@ run_patiently(qm_engine *e, GError **error)
     while (!run_here(e, &why)) {
         g_autoptr(GError) also = NULL;
 
-        if (!qm__is_lost(why) || qm__passed(e->t.storage))
+        if (!qm__is_lost(why) || qm__passed(e->t.storage) ||
+            qm__patience_has_ended())
             return qm__propagate(error, &why);
         qm__engine_report(e, "start", "%s; trying again", why->message);
         if (!qm__early_drop(e, &also) ||

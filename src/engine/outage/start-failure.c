@@ -17,6 +17,7 @@
 
 #define ANSWER_TIME (10 * QM_S)
 #define PROBE_TIME  (20 * QM_S)
+#define JUST_FAILED (30 * QM_S)
 
 static bool
 reach_layer(const qm_disk *layer, const qm_disk_host *host, uint64_t *version,
@@ -221,6 +222,20 @@ qm__engine_start_ended(qm_engine *e, const GError *failure)
     qm__engine_report(e, "storage",
                       "the storage is unreachable; quickmigd allows a start on "
                       "this node again when it is back");
+}
+
+bool
+qm__start_has_just_failed(const qm_engine *e)
+{
+    g_autoptr(GPtrArray) waits = qm__storage_wait_list(qm__now());
+    g_auto(qm_local) note = {0};
+
+    QM_EACH_IN (const qm_storage_wait, wait, waits)
+        if (g_strcmp0(wait->resource, e->resource) == 0 &&
+            !qm__passed(wait->failed_at + JUST_FAILED))
+            return !qm__local_read(e->params.vault, &note, NULL) ||
+                   qm__vm_started(note.uuid) == 0;
+    return false;
 }
 
 void

@@ -13,6 +13,8 @@
 void qm__engine_start_begins(qm_engine *e);
 /* After it.  @failure: NULL: it succeeded. */
 void qm__engine_start_ended(qm_engine *e, const GError *failure);
+/* Has it failed for its storage a moment ago, and left no QEMU? */
+bool qm__start_has_just_failed(const qm_engine *e);
 /* A stop has ended an interrupted start without its vault. */
 void qm__engine_start_unsettled(qm_engine *e);
 

@@ -140,7 +140,7 @@ run_bounded(qm_ceph_call *call, const char *what, int64_t deadline,
 {
     static gint guarded;
 
-    if (qm__bounded(what, run_call, call, clear_call, deadline, error))
+    if (qm__bounded_storage(what, run_call, call, clear_call, deadline, error))
         return true;
     if (g_atomic_int_compare_and_exchange(&guarded, 0, 1))
         (void) on_exit(skip_destructors, NULL); /* the exit is only less tidy */

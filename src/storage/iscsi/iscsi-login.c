@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/patience.h"
 #include "iscsi-login.h"
 #include "base/timeouts.h"
 #include "ways.h"
@@ -34,17 +35,12 @@ fail(GError **error, int code, const char *why)
 bool
 qm__iscsi_wait(int fd, short events, int64_t deadline, GError **error)
 {
-    for (;;) {
-        struct pollfd p = {.fd = fd, .events = events};
-        int n = poll(&p, 1, qm__remaining_ms(deadline));
+    struct pollfd p = {.fd = fd, .events = events};
+    int n = qm__patience_poll(&p, 1, deadline);
 
-        if (n > 0)
-            return true;
-        if (n < 0 && errno != EINTR)
-            return fail(error, QM_ERROR_IO, g_strerror(errno));
-        if (qm__passed(deadline))
-            return fail(error, QM_ERROR_TIMEOUT, "no answer in time");
-    }
+    if (n < 0)
+        return fail(error, QM_ERROR_IO, g_strerror(errno));
+    return n > 0 || fail(error, QM_ERROR_TIMEOUT, "no answer in time");
 }
 
 bool

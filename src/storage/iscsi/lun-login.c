@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/log.h"
+#include "base/patience.h"
 #include "libiscsi-login.h"
 #include "storage/scsi/lun-internal.h"
 #include "ways.h"
@@ -93,7 +94,7 @@ attempt_failed(const login *l, bool silent, const char *why, GError **error)
 {
     const char *portal = l->params->url->portal;
 
-    if (silent && qm__passed(limit_of(l)))
+    if (silent && (qm__passed(limit_of(l)) || qm__patience_has_ended()))
         return qm__fail(error, QM_ERROR_TIMEOUT,
                         "iSCSI portal %s (%s) did not answer in time", portal,
                         l->last.portal);

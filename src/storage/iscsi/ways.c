@@ -15,6 +15,7 @@
 #include "base/fd.h"
 #include "base/fail.h"
 #include "base/bounded.h"
+#include "base/patience.h"
 #include "base/timeouts.h"
 #include "ways.h"
 
@@ -287,18 +288,19 @@ int
 qm__ways_first(const GPtrArray *ways, int64_t deadline, char **ret_why)
 {
     attempts a = {.ways = ways};
-    int64_t next_at = 0;
+    int64_t next_at = 0, since = qm__now();
     int open = -1;
 
-    while (open < 0 && !qm__passed(deadline)) {
+    while (open < 0 && !qm__passed(deadline) &&
+           !qm__patience_ends(qm__now() - since)) {
         if (a.begun < ways->len && (qm__passed(next_at) || !under_way(&a))) {
             begin_next(&a);
             next_at = qm__deadline_in(HEAD_START);
         }
         if (!under_way(&a) && a.begun == ways->len)
             break;
-        wait_for_any(&a,
-                     a.begun < ways->len ? MIN(next_at, deadline) : deadline);
+        wait_for_any(&a, a.begun < ways->len ? MIN(next_at, deadline)
+                                             : qm__patience_slice(deadline));
         open = take_open(&a);
     }
     close_all(&a);

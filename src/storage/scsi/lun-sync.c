@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <poll.h>
 #include "base/fail.h"
+#include "base/patience.h"
 #include "lun-internal.h"
 
 #define DEPTH 4 /* commands in flight: enough to keep the link busy */
@@ -31,8 +32,10 @@ qm__lun_wait(qm_lun *lun, int64_t until)
 void
 qm__lun_turn(qm_lun *lun, int64_t deadline)
 {
-    if (!qm__passed(deadline)) {
-        qm__lun_wait(lun, deadline);
+    int64_t silence = MIN(qm__lun_oldest(lun), qm__now() - lun->heard);
+
+    if (!qm__passed(deadline) && !qm__patience_ends(silence)) {
+        qm__lun_wait(lun, qm__patience_slice(deadline));
         return;
     }
     qm__lun_lose(lun, "no answer in time");

@@ -14,8 +14,6 @@
 #define qm__gate_failed(disk, what, error)                                     \
     qm__fail_prefixed(error, "gate of disk %s: %s: ", disk, what)
 
-/* Until a socket has data, or a pidfd's process has ended.  False: timeout. */
-bool qm__gate_await_readable(int fd, int64_t deadline);
 /* NOT_FOUND: nobody listens.  TIMEOUT: nobody accepts. */
 bool qm__gate_connect(const char *path, int *ret_fd, GError **error);
 /* Sends one line, reads one, passes the gate's error on.  @ret_reply may be

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "base/fd.h"
 #include "base/fail.h"
+#include "base/patience.h"
 #include "gate-client-internal.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -62,27 +63,16 @@ qm__gate_connect(const char *path, int *ret_fd, GError **error)
 }
 
 bool
-qm__gate_await_readable(int fd, int64_t deadline)
-{
-    struct pollfd p = {.fd = fd, .events = POLLIN};
-    int n;
-
-    do {
-        n = poll(&p, 1, qm__remaining_ms(deadline));
-    } while (n < 0 && errno == EINTR && !qm__passed(deadline));
-    return n > 0;
-}
-
-bool
 qm__gate_read_line(int fd, int64_t deadline, char **ret_line, GError **error)
 {
     g_autoptr(GString) line = g_string_new(NULL);
     char buf[1024];
 
     while (strchr(line->str, '\n') == NULL && line->len < REPLY_MAX) {
+        struct pollfd p = {.fd = fd, .events = POLLIN};
         ssize_t n;
 
-        if (!qm__gate_await_readable(fd, deadline))
+        if (qm__patience_poll(&p, 1, deadline) <= 0)
             return qm__fail(error, QM_ERROR_TIMEOUT, "no answer in time");
         n = read(fd, buf, sizeof buf);
         if (n < 0 && (errno == EAGAIN || errno == EINTR))

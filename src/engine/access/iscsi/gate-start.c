@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <errno.h>
+#include <poll.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -253,6 +254,19 @@ qm__gate_start(const qm_gate_config *config, int64_t deadline, GError **error)
 
 /* --- ending -------------------------------------------------------------- */
 
+/* False: timeout. */
+static bool
+await_exit(int pidfd, int64_t deadline)
+{
+    struct pollfd p = {.fd = pidfd, .events = POLLIN};
+    int n;
+
+    do {
+        n = poll(&p, 1, qm__remaining_ms(deadline));
+    } while (n < 0 && errno == EINTR && !qm__passed(deadline));
+    return n > 0;
+}
+
 /* The process that listens at the other end of @fd. */
 static int
 open_peer(int fd)
@@ -300,7 +314,7 @@ kill_gate(int pidfd, int64_t deadline, GError **error)
     if (syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0) < 0 &&
         errno != ESRCH)
         return fail(error, "kill it");
-    if (qm__gate_await_readable(pidfd, deadline))
+    if (await_exit(pidfd, deadline))
         return true;
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "it was killed and has not exited yet");
@@ -327,7 +341,7 @@ stop_politely(int fd, int pidfd, int64_t deadline, GError **error)
     g_autoptr(GError) why = NULL;
 
     if (qm__gate_ask(fd, "{\"do\":\"quit\"}\n", half, NULL, &why)) {
-        if (qm__gate_await_readable(pidfd, half))
+        if (await_exit(pidfd, half))
             return true;
     } else if (g_error_matches(why, QM_ERROR, QM_ERROR_BUSY)) {
         return qm__propagate(error, &why);
