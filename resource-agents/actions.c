@@ -355,9 +355,8 @@ always(int64_t silence)
     return true;
 }
 
-/* The stop that follows a start which has just failed for its storage needs no
- * vault, and the failover for which that start gave way may wait for it, too.
- */
+/* After a start that has just failed for its storage, a stop needs no vault.
+ * The failover for which that start gave way may wait for this action, too. */
 static bool
 open_to_stop(qm_agent *a, GError **error)
 {

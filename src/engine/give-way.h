@@ -17,7 +17,7 @@ bool qm__engine_no_failover(qm_engine *e, GError **error);
  * another guest's memory. */
 bool qm__engine_delays_fencing(qm_engine *e);
 /* CANCELLED: a failover waits, and the action has arranged to finish its work
- * later. It is a qm_keep_going. */
+ * later.  It is a qm_keep_going. */
 bool qm__engine_may_continue(void *engine, GError **error);
 /* The same, but also CANCELLED if a node has left the cluster. */
 bool qm__migration_may_continue(qm_engine *e, GError **error);

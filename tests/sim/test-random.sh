@@ -4,5 +4,8 @@
 # timeout: 600
 # quick
 #
-# A random history from a fixed seed.
-exec "$(dirname "$0")/run" random --seed 21 --no-shrink --jobs 1
+# Random histories from fixed seeds.
+set -eu
+for seed in 21 10651; do
+    "$(dirname "$0")/run" random --seed "$seed" --no-shrink --jobs 1
+done
