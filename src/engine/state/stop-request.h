@@ -4,7 +4,7 @@
 #define QM_STOP_REQUEST_H
 
 /*
- * A request of "quickmig shutdown" or "quickmig poweroff", which overrides
+ * A request of "quickmig shutdown", "poweroff" or "reboot", which overrides
  * stop_action for one stop.  It is a meta attribute of the resource:
  * "ACTION:GENERATION:EXPIRY", the last in seconds since 1970.
  */

@@ -456,33 +456,49 @@ turn_off(power *p, qm_stop action, GError **error)
 
 /* --- reboot -------------------------------------------------------------- */
 
+/* It counts for this boot of the guest only, also if this command dies. */
 static bool
-shut_down(power *p, const char *node, GError **error)
+request_shutdown(const power *p, const char *node, GError **error)
+{
+    g_autofree char *request = qm__stop_request_new(
+        QM_STOP_SHUTDOWN, p->record.generation, g_get_real_time() / QM_S);
+
+    return qm__temporary_stop(p->id, node, QM_STOP_REQUEST, request,
+                              qm__op_deadline(p->ctx), error);
+}
+
+/* A stop gets the parameters of the last start or reload. */
+static bool
+override_stop_action(const power *p, const char *node, GError **error)
 {
     unsigned how = QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_HERE;
 
+    return set_temporary(p, how | QM_TEMPORARY_BRIEF, node, error) &&
+           qm__cluster_await_rest_of(
+               p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error) &&
+           set_temporary(p, how | QM_TEMPORARY_STOPPED, node, error);
+}
+
+/* In any case it is started again; by Pacemaker, if not by this command.
+ * @override: see request_stop(). */
+static bool
+restart(power *p, const char *node, bool override, GError **error)
+{
+    uint64_t generation;
+    bool saved;
+
     say(p, "shutting down the guest");
-    /* A stop gets the parameters of the last start or reload. */
-    if (!set_temporary(p, how, node, error) ||
-        !qm__cluster_await_rest_of(
-            p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error) ||
-        !set_temporary(p, how | QM_TEMPORARY_STOPPED, node, error) ||
+    if (!(override ? override_stop_action : request_shutdown)(p, node, error) ||
         !await(p, is_nowhere, false, error))
         return false;
     warn_if_forced(p);
-    return true;
-}
-
-/* In any case it is started again; by Pacemaker, if not by this command. */
-static bool
-boot(power *p, const char *node, GError **error)
-{
-    uint64_t generation = p->record.generation;
-    bool saved = is_saved(p);
-
+    generation = p->record.generation;
+    saved = is_saved(p);
     if (!set_temporary(p, QM_TEMPORARY_HERE, node, error) ||
         !await(p, runs, true, error))
         return false;
+    if (saved && !override) /* an older release ignores the request */
+        return restart(p, node, true, error);
     if (saved)
         return qm__refuse(error,
                           "%s was saved instead of shut down, and has resumed: "
@@ -500,13 +516,21 @@ reboot(power *p, GError **error)
     g_autoptr(GError) why = NULL;
     bool ok;
 
+    /* A stop that is queued when this command dies would keep the VM down. */
+    if (runs(p)) {
+        (void) qm__cluster_await_rest(MIN(p->deadline, qm__deadline_in(RELOAD)),
+                                      NULL); /* else it is queued */
+        if (!look(p, error))
+            return false;
+    }
     if (!runs(p) && p->lost)
         return qm__refuse_down(p->ctx, p->target, p->name, error);
     if (!runs(p))
         return qm__refuse(error, "%s does not run: quickmig start %s", p->name,
                           p->id);
     node = g_strdup(p->at.nodes[0]);
-    ok = shut_down(p, node, error) && boot(p, node, error);
+    ok = restart(p, node, !p->known || has_stop_action(p, QM_STOP_POWEROFF),
+                 error);
     if (!set_temporary(p, 0, NULL, &why))
         qm__op_warn(p->ctx, "settings of this reboot stay for some minutes: %s",
                     why->message);

@@ -106,9 +106,9 @@ qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
             add_place(cib, here, resource, node, end, error));
 }
 
-bool
-qm__temporary_set(const char *resource, unsigned what, const char *node,
-                  int64_t deadline, GError **error)
+static bool
+prepare(const char *resource, unsigned what, const char *node, int64_t deadline,
+        qm_draft **ret, GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
     g_autoptr(GDateTime) end = g_date_time_add_seconds(
@@ -120,6 +120,35 @@ qm__temporary_set(const char *resource, unsigned what, const char *node,
     if (!qm__cib_load(deadline, &cib, error))
         return false;
     d = qm__draft_new(cib);
-    return qm__temporary_edit(d, resource, what, node, until, error) &&
+    if (!qm__temporary_edit(d, resource, what, node, until, error))
+        return false;
+    *ret = g_steal_pointer(&d);
+    return true;
+}
+
+bool
+qm__temporary_set(const char *resource, unsigned what, const char *node,
+                  int64_t deadline, GError **error)
+{
+    g_autoptr(qm_draft) d = NULL;
+
+    return prepare(resource, what, node, deadline, &d, error) &&
+           qm__draft_commit(d, error);
+}
+
+bool
+qm__temporary_stop(const char *resource, const char *node, const char *name,
+                   const char *value, int64_t deadline, GError **error)
+{
+    g_autofree char *id = id_of(resource, 1);
+    g_autofree char *pair = g_markup_printf_escaped(
+        "<nvpair id=\"%s-%s\" name=\"%s\" value=\"%s\"/>", id, name, name,
+        value);
+    g_autoptr(qm_draft) d = NULL;
+
+    return prepare(resource, QM_TEMPORARY_STOPPED | QM_TEMPORARY_HERE, node,
+                   deadline, &d, error) &&
+           add(qm__walk_find(qm__draft_root(d), "meta_attributes", id), pair,
+               error) &&
            qm__draft_commit(d, error);
 }

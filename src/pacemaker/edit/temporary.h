@@ -21,6 +21,10 @@ typedef enum {
 /* @what: qm_temporary_bit; those that are not in it end now.  @node: HERE. */
 bool qm__temporary_set(const char *resource, unsigned what, const char *node,
                        int64_t deadline, GError **error);
+/* Sets STOPPED and HERE, and with them the meta attribute @name. */
+bool
+qm__temporary_stop(const char *resource, const char *node, const char *name,
+                   const char *value, int64_t deadline, GError **error);
 /* The pure part: changes @d.  @end: in UTC, as Pacemaker writes it. */
 bool qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                         const char *node, const char *end, GError **error);
