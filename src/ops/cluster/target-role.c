@@ -75,6 +75,18 @@ qm__role_stop(const qm_op_context *ctx, const char *resource,
 }
 
 bool
+qm__role_shut_down_for_now(const qm_op_context *ctx, const char *resource,
+                           const char *node, uint64_t generation,
+                           GError **error)
+{
+    g_autofree char *request = qm__stop_request_new(
+        QM_STOP_SHUTDOWN, generation, g_get_real_time() / QM_S);
+
+    return qm__temporary_stop(resource, node, QM_STOP_REQUEST, request,
+                              qm__op_deadline(ctx), error);
+}
+
+bool
 qm__role_withdraw(const qm_op_context *ctx, const char *resource,
                   int64_t deadline, GError **error)
 {

@@ -16,6 +16,11 @@ qm__role_start(const qm_op_context *ctx, const char *resource, GError **error);
  * start or reload. */
 bool qm__role_stop(const qm_op_context *ctx, const char *resource,
                    const char *request, GError **error);
+/* A temporary stop that keeps the VM on @node.  Its request to shut down counts
+ * only for the boot with this @generation, also if the command dies. */
+bool qm__role_shut_down_for_now(const qm_op_context *ctx, const char *resource,
+                                const char *node, uint64_t generation,
+                                GError **error);
 /* Removes the request and temporary settings of an earlier command, and waits
  * until the resource has its configured parameters again. */
 bool qm__role_withdraw(const qm_op_context *ctx, const char *resource,

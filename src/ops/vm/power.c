@@ -456,17 +456,6 @@ turn_off(power *p, qm_stop action, GError **error)
 
 /* --- reboot -------------------------------------------------------------- */
 
-/* It counts for this boot of the guest only, also if this command dies. */
-static bool
-request_shutdown(const power *p, const char *node, GError **error)
-{
-    g_autofree char *request = qm__stop_request_new(
-        QM_STOP_SHUTDOWN, p->record.generation, g_get_real_time() / QM_S);
-
-    return qm__temporary_stop(p->id, node, QM_STOP_REQUEST, request,
-                              qm__op_deadline(p->ctx), error);
-}
-
 /* A stop gets the parameters of the last start or reload. */
 static bool
 override_stop_action(const power *p, const char *node, GError **error)
@@ -488,7 +477,9 @@ restart(power *p, const char *node, bool override, GError **error)
     bool saved;
 
     say(p, "shutting down the guest");
-    if (!(override ? override_stop_action : request_shutdown)(p, node, error) ||
+    if (!(override ? override_stop_action(p, node, error)
+                   : qm__role_shut_down_for_now(p->ctx, p->id, node,
+                                                p->record.generation, error)) ||
         !await(p, is_nowhere, false, error))
         return false;
     warn_if_forced(p);
