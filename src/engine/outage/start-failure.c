@@ -227,15 +227,13 @@ qm__engine_start_ended(qm_engine *e, const GError *failure)
 bool
 qm__start_has_just_failed(const qm_engine *e)
 {
-    g_autoptr(GPtrArray) waits = qm__storage_wait_list(qm__now());
+    g_autoptr(qm_storage_wait) wait =
+        qm__storage_wait_find(e->resource, qm__now());
     g_auto(qm_local) note = {0};
 
-    QM_EACH_IN (const qm_storage_wait, wait, waits)
-        if (g_strcmp0(wait->resource, e->resource) == 0 &&
-            !qm__passed(wait->failed_at + JUST_FAILED))
-            return !qm__local_read(e->params.vault, &note, NULL) ||
-                   qm__vm_started(note.uuid) == 0;
-    return false;
+    return wait != NULL && !qm__passed(wait->failed_at + JUST_FAILED) &&
+           (!qm__local_read(e->params.vault, &note, NULL) ||
+            qm__vm_started(note.uuid) == 0);
 }
 
 void

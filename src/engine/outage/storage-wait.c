@@ -59,6 +59,24 @@ qm__storage_wait_remove(const char *resource)
     (void) g_unlink(path); /* there may be none */
 }
 
+static qm_storage_wait *
+load(const char *path, int64_t now)
+{
+    g_autoptr(qm_storage_wait) wait = g_new0(qm_storage_wait, 1);
+
+    return qm__keys_load(path, GROUP, keys, wait) && wait->failed_at <= now
+               ? g_steal_pointer(&wait)
+               : NULL;
+}
+
+qm_storage_wait *
+qm__storage_wait_find(const char *resource, int64_t now)
+{
+    g_autofree char *path = path_of(resource);
+
+    return load(path, now);
+}
+
 GPtrArray *
 qm__storage_wait_list(int64_t now)
 {
@@ -68,11 +86,11 @@ qm__storage_wait_list(int64_t now)
 
     QM_EACH_FILE (name, parent) {
         g_autofree char *path = g_build_filename(parent, name, NULL);
-        g_autoptr(qm_storage_wait) wait = g_new0(qm_storage_wait, 1);
+        qm_storage_wait *wait =
+            g_str_has_suffix(name, ".ini") ? load(path, now) : NULL;
 
-        if (g_str_has_suffix(name, ".ini") &&
-            qm__keys_load(path, GROUP, keys, wait) && wait->failed_at <= now)
-            g_ptr_array_add(all, g_steal_pointer(&wait));
+        if (wait != NULL)
+            g_ptr_array_add(all, wait);
     }
     return all;
 }

@@ -23,6 +23,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_storage_wait, qm__storage_wait_free)
 
 bool qm__storage_wait_add(const qm_storage_wait *wait, GError **error);
 void qm__storage_wait_remove(const char *resource);
+/* NULL: it has not failed by @now. */
+qm_storage_wait *qm__storage_wait_find(const char *resource, int64_t now);
 /* Those that have failed by @now.  Unref the array. */
 GPtrArray *qm__storage_wait_list(int64_t now);
 
