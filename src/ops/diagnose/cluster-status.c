@@ -112,7 +112,7 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
     if (n == NULL)
         return;
     ret->known = true;
-    ret->wanted = !qm__same(n->target_role, "Stopped");
+    ret->wanted = qm__status_is_wanted(n);
     ret->doing = g_strdup(n->doing);
     if (ret->doing != NULL)
         ret->doing[0] = g_ascii_tolower(ret->doing[0]);

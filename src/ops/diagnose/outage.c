@@ -28,8 +28,7 @@ qm__outage_free(qm_outage *down)
 static bool
 is_at_rest(const qm_status_rsc *resource)
 {
-    return resource->doing == NULL &&
-           !qm__same(resource->target_role, "Stopped");
+    return resource->doing == NULL && qm__status_is_wanted(resource);
 }
 
 /* @ret_lost: where it was, on a node that is not there. */

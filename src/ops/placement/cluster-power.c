@@ -37,7 +37,7 @@ is_left(const run *r, const qm_status_rsc *rsc)
     if (r->request->stop)
         return !rsc->fence && rsc->nodes != NULL;
     return rsc->vm && rsc->managed && !rsc->orphaned &&
-           !qm__same(rsc->target_role, "Stopped") &&
+           qm__status_is_wanted(rsc) &&
            (rsc->nodes == NULL || rsc->doing != NULL || rsc->failed);
 }
 

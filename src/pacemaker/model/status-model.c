@@ -205,6 +205,13 @@ qm__status_runs_on(const qm_status_rsc *r, const char *node)
     return false;
 }
 
+bool
+qm__status_is_wanted(const qm_status_rsc *r)
+{
+    return r->target_role == NULL ||
+           g_ascii_strcasecmp(r->target_role, "Stopped") != 0;
+}
+
 /* @text: "2027-01-02 06:32:48Z", or with " +01:00". */
 static bool
 is_before(const char *text, int64_t time_us)

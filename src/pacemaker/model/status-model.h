@@ -72,6 +72,8 @@ const qm_status_node *qm__status_host(const qm_status *s, const char *name);
 const qm_status_rsc *qm__status_primitive(const qm_status *s, const char *id);
 /* @node NULL: anywhere. */
 bool qm__status_runs_on(const qm_status_rsc *r, const char *node);
+/* By its target-role. */
+bool qm__status_is_wanted(const qm_status_rsc *r);
 /* Has the last attempt to fence @node failed?  Not if it is known to have ended
  * before @since_us. */
 bool qm__fencing_failed_since(const qm_status *s, const char *node,
