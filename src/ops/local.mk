@@ -279,6 +279,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vm/disks.h \
 	src/ops/vm/policy.c \
 	src/ops/vm/policy.h \
+	src/ops/vm/power-wait.c \
+	src/ops/vm/power-wait.h \
 	src/ops/vm/power.c \
 	src/ops/vm/power.h \
 	src/ops/vm/set-params.c \

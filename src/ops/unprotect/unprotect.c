@@ -15,8 +15,8 @@
 #include "domain/domxml-text.h"
 #include "ops/handover/firmware-transfer.h"
 #include "ops/handover/handover.h"
+#include "ops/vm/power.h"
 #include "pacemaker/rest.h"
-#include "pacemaker/edit/temporary.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/resource/storage-deps.h"
 #include "release-disks.h"
@@ -247,56 +247,37 @@ inspect(removal *r, GError **error)
 
 /* --- changes ------------------------------------------------------------- */
 
-/* Overrides the resource's stop_action.  A stop uses the parameters of the last
- * reload; the override is set twice to restart its expiry time. */
 static bool
-request_shutdown(const removal *r, int64_t deadline, GError **error)
+shut_down(const removal *r, GError **error)
 {
     const char *id = r->target->resource;
+    const qm_power_request request = {
+        .vm = id, .action = QM_POWER_SHUTDOWN, .approved = true};
+    g_auto(qm_power_result) unused = {0};
 
     if (!r->running)
-        return true;
+        return qm__resource_set(id, true, "target-role", "Stopped", error) &&
+               qm__await_resource(r->ctx, id, QM_AWAIT_STOPPED,
+                                  qm__op_move_deadline(r->ctx), NULL, error);
     qm__op_progress(r->ctx, "Asking the guest to shut down");
-    return qm__temporary_set(id, QM_TEMPORARY_SHUTDOWN, NULL,
-                             qm__op_deadline(r->ctx), error) &&
-           qm__cluster_await_rest(deadline, error) &&
-           qm__temporary_set(id, QM_TEMPORARY_SHUTDOWN, NULL,
-                             qm__op_deadline(r->ctx), error);
-}
-
-static bool
-await_stop(removal *r, int64_t deadline, GError **error)
-{
-    const char *id = r->target->resource;
-
-    if (!qm__await_resource(r->ctx, id, QM_AWAIT_STOPPED, deadline, NULL,
-                            error) ||
-        !read_vault(r, error))
-        return qm__fail_prefixed(
-            error,
-            "%s stays a resource of the cluster, which stops it; "
-            "quickmig start %s starts it again: ",
-            r->info.name, id);
-    return r->record.state == QM_STATE_OFF ||
-           qm__refuse(error,
-                      "%s is stopped, but its vault says %s: it stays a "
-                      "resource of the cluster",
-                      r->info.name, qm_state_name(r->record.state));
+    return qm__cluster_await_rest(qm__op_move_deadline(r->ctx), error) &&
+           qm__op_power(r->ctx, &request, &unused, error);
 }
 
 static bool
 stop(removal *r, GError **error)
 {
-    const char *id = r->target->resource;
-    int64_t deadline = qm__op_move_deadline(r->ctx);
-
-    if (request_shutdown(r, deadline, error) &&
-        qm__resource_set(id, true, "target-role", "Stopped", error) &&
-        await_stop(r, deadline, error))
-        return true;
-    if (r->running) /* the override would also expire */
-        (void) qm__temporary_set(id, 0, NULL, qm__op_deadline(r->ctx), NULL);
-    return false;
+    if (!shut_down(r, error) || !read_vault(r, error))
+        return qm__fail_prefixed(
+            error,
+            "%s stays a resource of the cluster; if it stops, "
+            "quickmig start %s starts it again: ",
+            r->info.name, r->target->resource);
+    return r->record.state == QM_STATE_OFF ||
+           qm__refuse(error,
+                      "%s is stopped, but its vault says %s: it stays a "
+                      "resource of the cluster",
+                      r->info.name, qm_state_name(r->record.state));
 }
 
 /* So that quickmig pool recover leaves the VM to libvirt. */

@@ -20,7 +20,8 @@ typedef enum {
 typedef struct {
     const char *vm; /* resource id or VM name */
     qm_power_action action;
-    bool force; /* even if other VMs are interrupted */
+    bool force;    /* even if other VMs are interrupted */
+    bool approved; /* a step of another command: no simulation or prompt */
 } qm_power_request;
 
 typedef struct {
