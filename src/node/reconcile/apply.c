@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "engine/action/postpone.h"
 #include "pacemaker/change.h"
+#include "pacemaker/edit/temporary.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/failover.h"
 #include "pacemaker/probe-history.h"
@@ -88,6 +89,14 @@ finish(const qm_pass *p, qm_pass_vm *vm, GError **error)
     return qm__task_start(QM_TASK_FINISH, vm, error);
 }
 
+static bool
+end_reboot(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    qm__notice("%s: finishing an interrupted reboot", vm->view.resource);
+    return qm__temporary_set(vm->view.resource, 0, NULL,
+                             qm__deadline_in(QM_PASS_CALL), error);
+}
+
 static const struct {
     qm_change change;
     bool (*apply)(const qm_pass *p, qm_pass_vm *vm, GError **error);
@@ -99,6 +108,7 @@ static const struct {
     {QM_DO_RETRY_STOP, retry_stop, "retry its stop"},
     {QM_DO_MIGRATE, migrate, "migrate it"},
     {QM_DO_FINISH, finish, "finish an interrupted command"},
+    {QM_DO_END_REBOOT, end_reboot, "finish its reboot"},
 };
 
 static int

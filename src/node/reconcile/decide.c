@@ -142,21 +142,31 @@ decide_start(qm_node_view *node, qm_vm_view *vm)
     m->polls = 0;
 }
 
+/* Pacemaker has no stop left to do.  A command that is still alive takes its
+ * next step within seconds. */
+static bool
+awaits_reboot_command(const qm_vm_view *vm)
+{
+    return vm->rebooting && vm->calm && (vm->wanted || !vm->active);
+}
+
 static void
 decide_leftovers(qm_node_view *node, qm_vm_view *vm)
 {
     qm_backoff *operation = &vm->memo.operation;
+    unsigned finish = (vm->abandoned ? QM_DO_FINISH : 0U) |
+                      (awaits_reboot_command(vm) ? QM_DO_END_REBOOT : 0U);
 
-    if (vm->duplicate || vm->postponed || vm->abandoned)
+    if (vm->duplicate || vm->postponed || finish != 0)
         again_in(node, vm->duplicate ? PROBE_S : BUSY_S);
     if (vm->duplicate && node->idle)
         vm->changes |= QM_DO_DEDUPLICATE;
     if (vm->may_stop && node->idle)
         vm->changes |= QM_DO_RETRY_STOP;
-    if (!vm->abandoned) {
+    if (finish == 0) {
         operation->since = 0;
     } else if (is_due(operation, false, node->now) && node->idle) {
-        vm->changes |= QM_DO_FINISH;
+        vm->changes |= finish;
         retried(operation, node->now);
     }
 }

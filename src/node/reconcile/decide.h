@@ -27,6 +27,7 @@ typedef enum {
     QM_DO_FINISH = 1 << 4, /* an interrupted command */
     QM_DO_POWER_OFF = 1 << 5,
     QM_DO_MIGRATE = 1 << 6,
+    QM_DO_END_REBOOT = 1 << 7,
 } qm_change;
 
 typedef struct {
@@ -39,6 +40,7 @@ typedef struct {
     bool duplicate;
     bool obstacle;  /* this node's survey has found one */
     bool abandoned; /* by a command or a worker that has died */
+    bool rebooting; /* the settings of quickmig reboot are in the CIB */
     qm_failed_start failed;
     /* From this node: */
     bool here;    /* it has a QEMU */

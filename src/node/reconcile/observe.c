@@ -12,6 +12,7 @@
 #include "engine/migrate/dead-worker.h"
 #include "ops/protect/interrupted.h"
 #include "ops/vault/vault-move.h"
+#include "pacemaker/edit/temporary.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/model/published.h"
 #include "pacemaker/probe-history.h"
@@ -221,11 +222,12 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
     v->sticks = v->failed == QM_FAILED_OTHER && sticks(p->cib, id);
     v->abandoned |= qm__protect_is_unreleased(p->cib, id, self) ||
                     qm__vault_move_is_abandoned(p->cib, id, self);
+    v->rebooting = qm__temporary_is_here(p->cib, id);
     v->storage = qm__access_load(id);
     if (v->storage.generation != vm->note.generation)
         v->storage = (qm_access){0};
-    return v->duplicate || v->postponed || v->abandoned || v->suspect ||
-           v->failed != QM_FAILED_NOT || v->lost_elsewhere ||
+    return v->duplicate || v->postponed || v->abandoned || v->rebooting ||
+           v->suspect || v->failed != QM_FAILED_NOT || v->lost_elsewhere ||
            (v->here && v->storage.loss != QM_LOSS_NONE);
 }
 
@@ -238,8 +240,7 @@ take_status(const qm_pass *p, qm_vm_view *v)
     if (r == NULL || self == NULL)
         return;
     v->active = r->nodes != NULL;
-    v->wanted = r->target_role == NULL ||
-                g_ascii_strcasecmp(r->target_role, "Stopped") != 0;
+    v->wanted = qm__status_is_wanted(r);
     v->calm = r->managed && !r->failed && !r->blocked && r->doing == NULL &&
               !self->maintenance &&
               (r->nodes == NULL || r->nodes->next == NULL);

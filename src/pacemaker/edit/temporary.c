@@ -27,6 +27,14 @@ id_of(const char *resource, size_t which)
     return g_strdup_printf("%s-%s", resource, suffixes[which]);
 }
 
+bool
+qm__temporary_is_here(const qm_cib *cib, const char *resource)
+{
+    g_autofree char *id = id_of(resource, 2);
+
+    return g_hash_table_contains(cib->ids, id);
+}
+
 /* Those of an earlier command, too. */
 static void
 drop(xmlNode *cib, const char *resource)

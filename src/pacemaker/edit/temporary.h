@@ -25,6 +25,8 @@ bool qm__temporary_set(const char *resource, unsigned what, const char *node,
 bool
 qm__temporary_stop(const char *resource, const char *node, const char *name,
                    const char *value, int64_t deadline, GError **error);
+/* Is HERE set, which lasts for a whole reboot?  Also if it has expired. */
+bool qm__temporary_is_here(const qm_cib *cib, const char *resource);
 /* The pure part: changes @d.  @end: in UTC, as Pacemaker writes it. */
 bool qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                         const char *node, const char *end, GError **error);

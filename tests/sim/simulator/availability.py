@@ -18,13 +18,14 @@ TIDY = 120
 
 COLD_COMMANDS = "poweroff", "shutdown", "reboot"
 LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
+             "//rsc_location[contains(@id, '-reboot-here')] | "
              "//nvpair[@name='terminate' or @name='is-managed' or "
              "@name='maintenance' or @name='quickmig-vault-mover']")
 UNMANAGED = ("//primitive[@id=$id]//nvpair["
              "@name='is-managed' or @name='maintenance']")
 # These keep no VM down, and stay if their command was killed or timed out.
 OF_COMMANDS = ("//rsc_location[starts-with(@id, 'cli-')] | "
-               "//*[contains(@id, '-reboot-')]")
+               "//*[contains(@id, '-reboot-shutdown')]")
 
 
 class Availability:
