@@ -4,6 +4,7 @@
 
 guest.py checks the invariants that concern a guest alone.
 """
+import signal
 import uuid
 
 from .kernel import Failure
@@ -22,6 +23,8 @@ def check_action(world, node, action, code, ran_in):
     what = f"{action.name} of {action.resource} on {node.name}"
     if code is None:
         raise Failure(f"{what} exceeds its timeout")
+    if -code in (signal.SIGSEGV, signal.SIGABRT):
+        raise Failure(f"{what} crashes")
     if not action.is_vm:
         return
     qemu = world.qemu(action.resource, node.name)
