@@ -71,6 +71,19 @@ retries_wait(void **state)
     assert_int_equal(until_retry(&node, &vms[4]), 0);
 }
 
+static void
+reboot_is_finished_after_its_stop(void **state)
+{
+    qm_node_view node = {.now = T0, .idle = true};
+    qm_vm_view vm = {.rebooting = true, .calm = true, .active = true};
+
+    for (int s = 0; s <= 660; s++, node.now += QM_S) {
+        vm.active = s < 600;
+        decide(&node, &vm, NULL);
+        assert_int_equal(vm.changes, s == 660 ? QM_DO_END_REBOOT : 0);
+    }
+}
+
 static qm_vm_view
 lost(qm_loss loss)
 {
@@ -155,6 +168,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(retries_back_off),
         cmocka_unit_test(retries_wait),
+        cmocka_unit_test(reboot_is_finished_after_its_stop),
         cmocka_unit_test(failover_needs_every_condition),
         cmocka_unit_test(neighbors_leave_first),
         cmocka_unit_test(one_node_is_fenced_at_a_time),
