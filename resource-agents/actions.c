@@ -16,9 +16,7 @@
 #include "base/patience.h"
 #include "engine/outage/share-outage.h"
 #include "engine/action/in-place.h"
-#include "pacemaker/cib.h"
-#include "pacemaker/cluster.h"
-#include "pacemaker/fail-count.h"
+#include "pacemaker/failover.h"
 #include "pacemaker/placement.h"
 #include "engine/integrity/shared-disks.h"
 #include "engine/outage/start-failure.h"
@@ -32,9 +30,6 @@
 
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
 #define FORGIVE_TIME (5 * QM_S)
-#define CANCEL_TIME  (5 * QM_S)  /* for Pacemaker to act on a report */
-#define RECORD_TIME  (20 * QM_S) /* for a reported failure to reach the CIB */
-#define QUERY_TIME   (5 * QM_S)
 
 static const qm_agent_action actions[] = {
     {"start", qm__do_start, 180, 0, -1, true, true},
@@ -114,14 +109,19 @@ typedef bool (*engine_step)(qm_agent *a, GError **error);
  * NULL: nothing. */
 static ocf_code
 with_engine(qm_agent *a, bool (*open)(qm_engine *, GError **), engine_step step,
+            qm_hung_rule if_hung,
             void (*or_else)(qm_agent *a, const GError *error))
 {
+    qm_watchdog *watchdog = qm__watchdog_start(a, if_hung);
     g_autoptr(GError) error = NULL;
     ocf_code code = OCF_SUCCESS;
+    bool ok;
 
     if (!qm__is_later())
         qm__hung_calls_give_way(a->resource);
-    if (!open_with(a, open, &error) || !step(a, &error)) {
+    ok = open_with(a, open, &error) && step(a, &error);
+    qm__watchdog_stop(watchdog);
+    if (!ok) {
         code = qm__agent_failed(a, error);
         if (or_else != NULL)
             or_else(a, error);
@@ -140,7 +140,7 @@ start_by(qm_agent *a, bool (*start)(qm_engine *, GError **), GError **error)
 
     if (qm__is_later() && !qm__wait_for_start(a, error))
         return false;
-    if (qm__start_watched(a, start, &why))
+    if (start(a->engine, &why))
         return true;
     if (!qm__engine_has(a->engine, QM_ENGINE_TOO_LATE) || qm__is_later())
         return qm__propagate(error, &why);
@@ -239,7 +239,8 @@ qm__do_start(qm_agent *a)
 
     begin_engine(a);
     if (may_reach_storage(a, &why))
-        return with_engine(a, begin_start, start_step, start_failed);
+        return with_engine(a, begin_start, start_step, qm__hung_start,
+                           start_failed);
     start_failed(a, why);
     end_engine(a);
     return qm__agent_failed(a, why);
@@ -254,7 +255,8 @@ migrate_from_step(qm_agent *a, GError **error)
 ocf_code
 qm__do_migrate_from(qm_agent *a)
 {
-    return with_engine(a, qm__engine_open_patiently, migrate_from_step, NULL);
+    return with_engine(a, qm__engine_open_patiently, migrate_from_step,
+                       qm__hung_migrate_from, NULL);
 }
 
 /* Whoever asked for this move may have said how; it is a wish like any other,
@@ -287,14 +289,14 @@ migrate_to_step(qm_agent *a, GError **error)
 static void
 settle_move(qm_agent *a, const GError *error)
 {
-    qm__engine_settle_move(a->engine);
+    (void) qm__engine_settle_move(a->engine); /* else Pacemaker stops it */
 }
 
 ocf_code
 qm__do_migrate_to(qm_agent *a)
 {
     return with_engine(a, qm__engine_open_patiently, migrate_to_step,
-                       settle_move);
+                       qm__hung_migrate_to, settle_move);
 }
 
 /* --- stop ---------------------------------------------------------------- */
@@ -372,6 +374,7 @@ open_to_stop(qm_agent *a, GError **error)
 ocf_code
 qm__do_stop(qm_agent *a)
 {
+    qm_watchdog *watchdog = qm__watchdog_start(a, qm__hung_stop);
     g_autoptr(GError) error = NULL;
     g_autoptr(GError) why = NULL;
     ocf_code code = OCF_SUCCESS;
@@ -390,6 +393,7 @@ qm__do_stop(qm_agent *a)
                !qm__engine_stop(a->engine, &error)) {
         code = qm__agent_failed(a, error);
     }
+    qm__watchdog_stop(watchdog);
     end_engine(a);
     return code;
 }
@@ -404,6 +408,23 @@ wait_to_look(qm_engine *e, GError **error)
     return qm__engine_open_patiently(e, error);
 }
 
+static bool
+during_failover(int64_t silence)
+{
+    return qm__node_left_lately();
+}
+
+static bool
+open_to_probe(qm_agent *a, GError **error)
+{
+    bool ok;
+
+    qm__patience_ends_if(during_failover);
+    ok = open_engine(a, error);
+    qm__patience_ends_if(NULL);
+    return ok;
+}
+
 /* A probe that fails makes Pacemaker believe that the VM runs here, too, and
  * stop it everywhere: so storage that restarts is waited for.  Not where the VM
  * does run, which a probe is asked after a move that was settled, or was surely
@@ -415,7 +436,7 @@ open_to_look(qm_agent *a, bool *ret_vouched, GError **error)
 
     if (!a->probe)
         return open_patiently(a, ret_vouched, error);
-    if (open_engine(a, &why))
+    if (open_to_probe(a, &why))
         return true;
     *ret_vouched = qm__engine_vouched(a->engine, NULL);
     if (*ret_vouched)
@@ -457,52 +478,6 @@ check_health(qm_agent *a)
     return qm__agent_failed(a, error);
 }
 
-/* Pacemaker drops a failure whose failure-timeout ends during a long
- * transition, and its executor reports only a result that has changed. */
-static void
-report_if_forgotten(const qm_agent *a, const qm_local *note)
-{
-    int64_t deadline = qm__deadline_in(QUERY_TIME);
-    g_autoptr(qm_cluster) cluster = NULL;
-    g_autoptr(qm_cib) cib = NULL;
-    g_autoptr(GError) why = NULL;
-    qm_failure_report failure = {.resource = a->resource};
-
-    if (!qm__cluster_open(deadline, &cluster, NULL) ||
-        !qm__cib_load(deadline, &cib, NULL))
-        return; /* the next monitor asks again */
-    failure.node = qm__cluster_self(cluster)->name;
-    if (!qm__failure_is_forgotten(cib, a->resource, failure.node))
-        return;
-    qm__warning("VM %s: its failure expired before Pacemaker recovered it: "
-                "reporting it again",
-                note->name);
-    if (!qm__failure_report(&failure, &why))
-        qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
-                    why->message, a->resource);
-    qm__failure_correct_count(&failure);
-}
-
-/* quickmigd reports the same failure, or stops a guest that is to stay off.
- * Pacemaker then cancels this monitor, whose result would count once more. */
-static void
-after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline)
-{
-    g_auto(qm_local) note = {0};
-
-    if (!qm__local_read(a->params.vault, &note, NULL))
-        return;
-    if (qm__local_failure_age(note.uuid) > RECORD_TIME)
-        report_if_forgotten(a, &note);
-    if ((ended && a->params.stays_off) ||
-        !qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR)) {
-        qm__info("waiting for quickmigd to notify Pacemaker");
-        g_usleep((gulong) MIN(CANCEL_TIME, qm__remaining(deadline)));
-        /* A guest that is to stay off has no claim yet that dates its end. */
-        (void) qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR);
-    }
-}
-
 /* Leaves the engine open. */
 static ocf_code
 monitor(qm_agent *a)
@@ -510,12 +485,14 @@ monitor(qm_agent *a)
     g_autoptr(GError) error = NULL;
     bool running = false, vouched = false;
 
-    if (a->watched && !a->probe && a->depth == 0) {
-        begin_engine(a);
-        if (qm__engine_seen_lately(a->engine))
-            return check_health(a);
-        end_engine(a);
-    }
+    begin_engine(a);
+    if (a->watched && !a->probe && a->depth == 0 &&
+        qm__engine_seen_lately(a->engine))
+        return check_health(a);
+    /* A failover waits for probes, and for the first monitor after one. */
+    if (qm__node_left_lately() &&
+        qm__engine_knows_at_once(a->engine, a->probe, &running))
+        return running ? OCF_SUCCESS : OCF_NOT_RUNNING;
     if (!open_to_look(a, &vouched, &error) ||
         (!vouched && (!a->probe || qm__engine_is_own_vm(a->engine, NULL)) &&
          !qm__engine_monitor(a->engine, a->probe, &running, &error)))
@@ -538,7 +515,7 @@ qm__do_monitor(qm_agent *a)
     deadline = qm__engine_timeouts(a->engine)->work;
     end_engine(a);
     if (!a->probe && !a->unscheduled && code != OCF_SUCCESS)
-        after_failed_monitor(a, code == OCF_NOT_RUNNING, deadline);
+        qm__after_failed_monitor(a, code == OCF_NOT_RUNNING, deadline);
     return code;
 }
 
@@ -554,8 +531,9 @@ ocf_code
 qm__do_validate(qm_agent *a)
 {
     /* Check level 0 looks at the parameters only: they have been read. */
-    return a->depth < 10 ? OCF_SUCCESS
-                         : with_engine(a, qm__engine_open, validate_step, NULL);
+    return a->depth < 10
+               ? OCF_SUCCESS
+               : with_engine(a, qm__engine_open, validate_step, NULL, NULL);
 }
 
 /* The one parameter that a stop must know even if it is told none. */

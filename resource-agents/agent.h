@@ -8,6 +8,7 @@
  * of parameters and actions drive parsing, dispatch, meta-data and man page.
  */
 #include <stdbool.h>
+#include "engine/action/hung-action.h"
 #include "engine/engine.h"
 #include "engine/local.h"
 
@@ -75,6 +76,9 @@ ocf_code qm__agent_failed(const qm_agent *agent, const GError *error);
 /* Only the first half of it. */
 void qm__agent_reason(const qm_agent *agent, const char *reason);
 
+/* failed-monitor.c.  @ended: the guest does not run any more. */
+void qm__after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline);
+
 /* later.c: a start whose turn comes too late goes on without this process. */
 bool qm__start_later(qm_agent *agent, GError **error);
 /* This is the process that goes on. */
@@ -93,9 +97,10 @@ void qm__stop_params_release(const qm_agent *agent, char *const *environment,
 /* run.c: one action with this environment; what main() does. */
 ocf_code qm__agent_run(const char *action, char *const *environment);
 
-/* hung-start.c.  Calls @start.  Ends the process if that waits for a file
- * server while a failover waits for it. */
-bool qm__start_watched(qm_agent *a, bool (*start)(qm_engine *, GError **),
-                       GError **error);
+/* watchdog.c.  Until it is stopped, it ends the process if a failover keeps
+ * waiting for the action, and @may_end agrees.  NULL: there is none. */
+typedef struct qm_watchdog qm_watchdog;
+qm_watchdog *qm__watchdog_start(const qm_agent *a, qm_hung_rule may_end);
+void qm__watchdog_stop(qm_watchdog *w);
 
 #endif

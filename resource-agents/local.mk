@@ -8,13 +8,14 @@ noinst_LTLIBRARIES += resource-agents/libqmagent.la
 resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/actions.c \
 	resource-agents/agent.h \
+	resource-agents/failed-monitor.c \
 	resource-agents/failure.c \
-	resource-agents/hung-start.c \
 	resource-agents/later.c \
 	resource-agents/metadata.c \
 	resource-agents/monitors.h \
 	resource-agents/run.c \
 	resource-agents/stop-params.c \
+	resource-agents/watchdog.c \
 	$(NULL)
 resource_agents_libqmagent_la_LIBADD = src/libqmcore.la
 

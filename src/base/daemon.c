@@ -9,8 +9,9 @@
 #include "daemon.h"
 #include "runtime.h"
 
-#define RUSH    "rush"   /* has the time when it ends */
-#define REQUEST "probed" /* an older quickmigd watches this name, too */
+#define ANY_NODE ""
+#define RUSH     "rush"   /* has the time when it ends */
+#define REQUEST  "probed" /* an older quickmigd watches this name, too */
 
 static bool
 is_held(const char *lock)
@@ -89,10 +90,12 @@ departure_path(const char *node)
 void
 qm__departure_note(const char *node, int64_t time_us)
 {
-    g_autofree char *path = departure_path(node);
+    g_autofree char *path = departure_path(node),
+                    *any = departure_path(ANY_NODE);
     g_autofree char *text = g_strdup_printf("%" PRIi64, time_us);
 
     (void) g_file_set_contents(path, text, -1, NULL); /* else it is unknown */
+    (void) g_file_set_contents(any, text, -1, NULL);
 }
 
 int64_t
@@ -101,4 +104,10 @@ qm__departure_time(const char *node)
     g_autofree char *path = departure_path(node);
 
     return read_time(path);
+}
+
+int64_t
+qm__departure_latest(void)
+{
+    return qm__departure_time(ANY_NODE);
 }

@@ -31,5 +31,7 @@ bool qm__rush_lasts(void);
  * Wall-clock time; 0: unknown. */
 void qm__departure_note(const char *node, int64_t time_us);
 int64_t qm__departure_time(const char *node);
+/* Of any node. */
+int64_t qm__departure_latest(void);
 
 #endif

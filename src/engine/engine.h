@@ -110,6 +110,8 @@ qm__engine_decline(qm_engine *e, const qm_message *offer, const GError *why);
 /* On the source: commits or rolls back a direct migration whose agent was
  * killed.  Does nothing if there is none, or if an action is running. */
 bool qm__engine_finish_switchover(qm_engine *e, GError **error);
+/* Under the VM's lock, with a record that is SAVING here: rolls that back. */
+bool qm__engine_undo_save(qm_engine *e, GError **error);
 /* Was it quickmig that migrated this node's run of @generation directly? */
 bool qm__switchover_is_ours(const uint8_t *uuid, uint64_t generation);
 bool qm__engine_stop(qm_engine *e, GError **error);
@@ -133,6 +135,9 @@ bool qm__engine_seen_lately(qm_engine *e);
  * nothing of the VM was started on this node in this boot, and nothing that
  * could be of it runs.  BUSY: not surely. */
 bool qm__engine_never_here(qm_engine *e, GError **error);
+/* Without a vault that would probably hang: the guest runs and waits for a
+ * disk, or a migration is still loading it. */
+bool qm__engine_knows_at_once(qm_engine *e, bool probe, bool *ret_running);
 /* @ret_running: false: surely not running here. */
 bool
 qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error);
@@ -146,8 +151,8 @@ bool qm__engine_health(qm_engine *e, bool level_10, int64_t interval_ms,
 /* After a probe: publishes this node's image key and watermark. */
 void qm__engine_probed(qm_engine *e);
 /* After a failed migrate_to: if the guest still runs here, keeps Pacemaker from
- * restarting it.  Logs the result. */
-void qm__engine_settle_move(qm_engine *e);
+ * restarting it.  Logs the result.  True: it stays. */
+bool qm__engine_settle_move(qm_engine *e);
 /* validate-all: checks the vault's size and the health check's channel, and
  * logs a warning if @timeout_ms (0: unknown) is too short for the VM. */
 bool qm__engine_validate(qm_engine *e, int64_t timeout_ms, GError **error);

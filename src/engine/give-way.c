@@ -22,22 +22,46 @@
 #define TIMES_MAX    3
 #define GAVE_WAY     "gave-way" /* note: "GENERATION COUNT" */
 
+/* What the action's own checks tell its watchdog. */
+static _Atomic int64_t checked_at, clear_until;
+
+/* Updates e->failover, if that is due. */
+static void
+query(qm_engine *e, bool after_fencing)
+{
+    int64_t now = qm__now(), deadline = MIN(now + QUERY_TIME, e->t.fallback);
+
+    if (now < MAX(e->next_query, e->began + INTERVAL))
+        return;
+    g_clear_error(&e->failover);
+    if (qm__cluster_no_failover(e->resource, deadline, &e->failover) &&
+        after_fencing)
+        (void) qm__cluster_is_recovered(e->resource, deadline, &e->failover);
+    e->next_query = qm__deadline_in(
+        CLAMP((qm__now() - now) * QUERY_SHARE, INTERVAL, INTERVAL_MAX));
+}
+
 bool
 qm__engine_no_failover(qm_engine *e, GError **error)
 {
-    int64_t now = qm__now(), took;
-
-    if (now >= MAX(e->next_query, e->began + INTERVAL)) {
-        g_clear_error(&e->failover);
-        (void) qm__cluster_no_failover(e->resource,
-                                       MIN(now + QUERY_TIME, e->t.fallback),
-                                       &e->failover); /* that is the result */
-        took = qm__now() - now;
-        e->next_query =
-            qm__deadline_in(CLAMP(took * QUERY_SHARE, INTERVAL, INTERVAL_MAX));
-    }
+    query(e, false);
+    checked_at = qm__now();
+    clear_until = e->failover == NULL ? e->next_query : 0;
     return e->failover == NULL ||
            qm__fail(error, QM_ERROR_CANCELLED, "%s", e->failover->message);
+}
+
+/* An action that makes progress may be making room for the failed node's VMs.
+ */
+bool
+qm__watchdog_no_failover(qm_engine *e, GError **error)
+{
+    if (!qm__passed(clear_until))
+        return true;
+    query(e, qm__passed(checked_at + INTERVAL));
+    return e->failover == NULL ||
+           qm__fail(error, (qm_error_code) e->failover->code, "%s",
+                    e->failover->message);
 }
 
 bool

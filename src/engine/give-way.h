@@ -13,7 +13,11 @@
 
 /* CANCELLED: a failover waits for this action. */
 bool qm__engine_no_failover(qm_engine *e, GError **error);
-/* A node's failover does.  The restart of a VM that has crashed is never worth
+/* The same for another thread, with an engine of its own.  Its errors are those
+ * of qm__cluster_no_failover(), and once the action has stopped checking also
+ * of qm__cluster_is_recovered(). */
+bool qm__watchdog_no_failover(qm_engine *e, GError **error);
+/* A node's failover waits.  The restart of a VM that has crashed is never worth
  * another guest's memory. */
 bool qm__engine_delays_fencing(qm_engine *e);
 /* CANCELLED: a failover waits, and the action has arranged to finish its work

@@ -30,6 +30,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/action/adopt.c \
 	src/engine/action/adopt.h \
 	src/engine/action/clear-failure.c \
+	src/engine/action/hung-action.c \
+	src/engine/action/hung-action.h \
 	src/engine/action/engine-open.c \
 	src/engine/action/idle-copy.c \
 	src/engine/action/idle-copy.h \

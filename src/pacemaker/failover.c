@@ -23,6 +23,8 @@
 #define TERMINATE "terminate"
 #define OURS      "2"
 
+#define LATELY (2 * QM_FENCING_OVERDUE)
+
 static bool
 is_unrecovered(const qm_status_rsc *r, const char *own)
 {
@@ -75,17 +77,22 @@ qm__cannot_fence(const qm_status *s, const char *node)
     return qm__fencing_fails(s, node, qm__departure_time(node));
 }
 
+/* A partition without quorum recovers nothing. */
+static bool
+load_recovering(int64_t deadline, qm_status **status)
+{
+    return qm__status_load(deadline, status, NULL) && !(*status)->no_quorum &&
+           !(*status)->stop_all;
+}
+
 bool
 qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
 {
     g_autoptr(qm_status) status = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_may_match(TROUBLE, deadline))
-        return true;
-    /* A partition without quorum recovers nothing. */
-    if (!qm__status_load(deadline, &status, NULL) || status->no_quorum ||
-        status->stop_all)
+    if (!qm__cib_may_match(TROUBLE, deadline) ||
+        !load_recovering(deadline, &status))
         return true;
     /* Pacemaker ignores the request of a node that is shutting down. */
     QM_EACH (n, status->hosts)
@@ -99,6 +106,36 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
             (cib != NULL || qm__cib_load(deadline, &cib, NULL)) &&
             failed_while_running(cib, r) && !is_related(cib, own, r->id))
             return qm__fail(error, QM_ERROR_CANCELLED,
+                            "the recovery of %s is waiting", r->id);
+    return true;
+}
+
+bool
+qm__node_left_lately(void)
+{
+    return g_get_real_time() - qm__departure_latest() <= LATELY;
+}
+
+static bool
+awaits_start(const qm_status_rsc *r)
+{
+    return r->vm && r->managed && r->nodes == NULL && r->doing == NULL &&
+           qm__status_is_wanted(r);
+}
+
+bool
+qm__cluster_is_recovered(const char *own, int64_t deadline, GError **error)
+{
+    g_autoptr(qm_status) status = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__node_left_lately() || !load_recovering(deadline, &status))
+        return true;
+    QM_EACH (r, status->resources)
+        if (awaits_start(r) && !qm__same(r->id, own) &&
+            (cib != NULL || qm__cib_load(deadline, &cib, NULL)) &&
+            !is_related(cib, own, r->id))
+            return qm__fail(error, QM_ERROR_BUSY,
                             "the recovery of %s is waiting", r->id);
     return true;
 }

@@ -16,6 +16,12 @@
  * no constraint ties to @own has failed.  true also when Pacemaker does not
  * answer. */
 bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);
+/* Then its VMs may still be failing over.  This does not query Pacemaker. */
+bool qm__node_left_lately(void);
+/* BUSY: a node has left lately, and a VM that no constraint ties to @own
+ * is not being started yet. */
+bool
+qm__cluster_is_recovered(const char *own, int64_t deadline, GError **error);
 
 /* Has it joined, while Pacemaker has run nothing on it yet?  Pure. */
 bool qm__is_unprobed(const qm_node_state *n);

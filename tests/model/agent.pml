@@ -482,6 +482,12 @@ look:
     }
     if
     :: slow -> slow = 0
+    :: !slow && MINE && rec_state == SAVING && dom[me] == RUNS ->
+        take_vault(R_OWN, 0);
+        if
+        :: got == YES -> goto save_failed
+        :: else -> goto done
+        fi
     :: else ->
         d_step {
             if

@@ -3,4 +3,4 @@
 # Copyright (C) 2026 the quickmig authors
 # timeout: 1200
 # extended
-exec "$(dirname "$0")/run" hung-actions arrivals
+exec "$(dirname "$0")/run" hung-actions hung-libvirt arrivals

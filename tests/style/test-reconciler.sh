@@ -3,7 +3,7 @@
 # Copyright (C) 2026 the quickmig authors
 # quick
 #
-# A new background change of Pacemaker's state is a row of src/node/reconcile.  The two files
+# A new background change of Pacemaker's state is a row of src/node/reconcile.  The files
 # below are parts of the agent's actions, which must also work without quickmigd.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -12,9 +12,10 @@ CHANGES='cluster_(tell|change|publish_capacity)|nfs_publish|node_set_[a-z]+'
 CHANGES+='|resource_(set|unset|refresh|reprobe|fail)|failure_report'
 CHANGES+='|failed_start_clear|own_fencing_request|probe_duplicates?_(remove|settle)|draft_commit'
 CHANGES+='|cib_(apply|patch|remove(_all)?)|stop_hold_(set|remove)|placement_(stop|clear|forgive)'
-CHANGES+='|attributes_write_ahead|draft_commit_if'
+CHANGES+='|attributes_write_ahead|draft_commit_if|temporary_(set|stop)'
 grep -rlE --include='*.c' --exclude-dir=reconcile "\<qm__($CHANGES)\(" \
     src/node src/engine resource-agents | LC_ALL=C sort | diff -u /dev/fd/3 - 3<<'LIST'
 resource-agents/actions.c
+resource-agents/failed-monitor.c
 src/engine/action/postpone.c
 LIST

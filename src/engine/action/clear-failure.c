@@ -31,7 +31,8 @@ runs_on(qm_engine *e, uint8_t *ret_uuid)
     qm_vm_state state;
     g_auto(qm_local) note = {0};
 
-    if (e->vm != NULL && qm_vault_read_record(e->vault, &e->record, &why)) {
+    if (e->vault != NULL && e->vm != NULL &&
+        qm_vault_read_record(e->vault, &e->record, &why)) {
         memcpy(ret_uuid, qm__engine_uuid(e), QM_UUID_LEN);
         return e->record.state == QM_STATE_RUNNING &&
                qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster),
@@ -47,7 +48,7 @@ runs_on(qm_engine *e, uint8_t *ret_uuid)
     return true;
 }
 
-void
+bool
 qm__engine_settle_move(qm_engine *e)
 {
     int64_t deadline =
@@ -55,18 +56,22 @@ qm__engine_settle_move(qm_engine *e)
     g_autoptr(GError) why = NULL;
     g_autofree char *text = NULL;
     uint8_t uuid[QM_UUID_LEN];
+    bool stays;
 
     if (e->cluster == NULL || !runs_on(e, uuid))
-        return;
-    if (qm__settle_move(e->cluster, uuid, e->resource,
+        return false;
+    stays =
+        qm__settle_move(e->cluster, uuid, e->resource,
                         qm__hints_cancelled(e->hints) ? QM_MOVE_WAS_CANCELLED
                         : e->postponed                ? QM_MOVE_GAVE_WAY
                                                       : QM_MOVE_HAS_FAILED,
-                        deadline, &text, &why))
+                        deadline, &text, &why);
+    if (stays)
         qm__notice("%s: %s (+%" PRIi64 " ms)", e->resource, text,
                    (qm__now() - e->began) / QM_MS);
     else
         qm__warning("%s: cannot notify Pacemaker that the VM stays here, so it "
                     "will stop and start it: %s",
                     e->resource, why->message);
+    return stays;
 }

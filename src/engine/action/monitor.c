@@ -3,7 +3,8 @@
 /*
  * monitor: running, surely not running, or an error.  It only looks; where
  * the VM ended by itself it also writes that down, under the VM's lock, or
- * not at all.  It also resumes a guest that another action has left paused.
+ * not at all.  It also resumes a guest that another action has left paused, and
+ * rolls back an interrupted save whose guest still runs.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -78,6 +79,22 @@ waits_for_lock(qm_engine *e)
            qm__vm_waits_for_server(e->vm, deadline);
 }
 
+/* A migration that lost its vault may have left the guest running, and told
+ * Pacemaker so.  It needs no restart.  If this fails, the next monitor retries.
+ */
+static void
+undo_save(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__engine_undo_save(e, &why)) {
+        qm__engine_report(e, "rollback", "not possible yet: %s", why->message);
+    } else if (e->record.state == QM_STATE_RUNNING) {
+        qm__disks_unbar(e);
+        qm__room_keep(qm__engine_uuid(e));
+    }
+}
+
 static bool
 check_running(qm_engine *e, const qm_state_row *row, bool locked,
               GError **error)
@@ -85,6 +102,11 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
     if (e->record.state != QM_STATE_RUNNING) {
         if (!locked)
             return true; /* a save or restore is under way */
+        if (e->record.state == QM_STATE_SAVING && row->kind == QM_VM_RUNNING &&
+            !qm__switchover_is_ours(qm__engine_uuid(e), e->record.generation)) {
+            undo_save(e);
+            return true;
+        }
         return qm__fail(
             error, QM_ERROR_IO,
             "VM %s: %s was interrupted; the next stop or start recovers it",

@@ -178,15 +178,24 @@ postpone_for_space(qm_engine *e, const qm_local *vm, const qm_mount *m,
 }
 
 bool
-qm__stop_give_way(qm_engine *e, GError **why)
+qm__stop_postpone_for_failover(qm_engine *e, GError **why)
 {
     g_autofree char *cause = g_strdup_printf(
         "%s: %s", qm__cause_text(QM_CAUSE_GIVES_WAY), (*why)->message);
     qm_local vm;
 
-    return e->postponed || (qm__daemon_runs() && qm__engine_identify(e, &vm) &&
+    return qm__daemon_runs() && qm__engine_identify(e, &vm) &&
+           postpone(e, &vm, "", cause, why);
+}
+
+bool
+qm__stop_give_way(qm_engine *e, GError **why)
+{
+    qm_local vm;
+
+    return e->postponed || (qm__engine_identify(e, &vm) &&
                             qm__may_give_way_again(vm.uuid, vm.generation) &&
-                            postpone(e, &vm, "", cause, why));
+                            qm__stop_postpone_for_failover(e, why));
 }
 
 static bool

@@ -9,7 +9,8 @@
  * no note of this vault, nor of this resource (it is written before the first
  * side effect of a start, and goes with the boot); the vault, where it can be
  * read, does not say otherwise; no action is under way; and there is neither a
- * QEMU nor a gate that could be of this VM.
+ * QEMU nor a gate that could be of this VM.  A migration that is still loading
+ * the memory has not started it either.
  *
  * A copy that somebody started past the cluster is ended only where another
  * node surely has the VM: the vault says so, that node is there, and each of
@@ -23,6 +24,9 @@
 #include "engine/engine-private.h"
 #include "engine/boot/watermark.h"
 #include "storage/scsi/reservation.h"
+#include "engine/migrate/dead-worker.h"
+#include "engine/outage/lost-disks.h"
+#include "engine/outage/share-outage.h"
 #include "postpone.h"
 
 #define GATE_SUFFIX ".control"
@@ -160,6 +164,22 @@ has_no_action(qm_engine *e, const uint8_t *own, GError **error)
            (holder == 0 || unsure(error, "an action is in progress"));
 }
 
+/* The worker of an incoming migration sets the marker before it takes over.
+ * A guest that arrives directly may have no other copy by then. */
+static bool
+is_only_loading(const qm_engine *e)
+{
+    g_autofree char *marker = NULL;
+    qm_local vm;
+
+    if (!qm__engine_identify(e, &vm))
+        return false;
+    marker = qm__marker_get(vm.uuid);
+    return marker == NULL && qm__worker_is_receiving(vm.uuid) &&
+           (!qm__params_transport(&e->params)->flag ||
+            qm__vm_started(vm.uuid) == 0);
+}
+
 bool
 qm__engine_never_here(qm_engine *e, GError **error)
 {
@@ -171,6 +191,8 @@ qm__engine_never_here(qm_engine *e, GError **error)
     if (e->params.hypervisor != NULL &&
         strstr(e->params.hypervisor, ":///") == NULL)
         return unsure(error, "its libvirt is on another host");
+    if (is_only_loading(e))
+        return vault_agrees(e, error);
     if (e->vault != NULL)
         own = qm__engine_uuid(e);
     else if (qm__address_vm(e->params.vault, uuid))
@@ -180,6 +202,19 @@ qm__engine_never_here(qm_engine *e, GError **error)
            has_no_gate(e, own, error) &&
            qm__cluster_publish_boot(e->cluster, qm__engine_call(e, e->t.end),
                                     error);
+}
+
+bool
+qm__engine_knows_at_once(qm_engine *e, bool probe, bool *ret_running)
+{
+    g_auto(qm_local) note = {0};
+
+    if (!qm__local_read(e->params.vault, &note, NULL))
+        return false;
+    *ret_running = note.generation != 0 &&
+                   qm__known_loss(&note) != QM_LOSS_NONE &&
+                   qm__engine_is_live(e, NULL);
+    return *ret_running || (probe && is_only_loading(e));
 }
 
 /* --- a second copy ------------------------------------------------------- */

@@ -19,6 +19,14 @@ was_arriving(const uint8_t *uuid, qm_local *ret_note)
            ret_note->generation == 0 && ret_note->resource != NULL;
 }
 
+bool
+qm__worker_is_receiving(const uint8_t *uuid)
+{
+    g_auto(qm_local) note = {0};
+
+    return was_arriving(uuid, &note);
+}
+
 /* A worker holds the VM's lock for as long as it lives. */
 static bool
 is_unlocked(const uint8_t *uuid)
@@ -49,10 +57,9 @@ qm__dead_workers(void)
 bool
 qm__dead_worker_clean_up(qm_engine *e, GError **error)
 {
-    g_auto(qm_local) note = {0};
     qm_vm_state state;
 
-    if (!qm__engine_try_lock(e) || !was_arriving(qm__engine_uuid(e), &note))
+    if (!qm__engine_try_lock(e) || !qm__worker_is_receiving(qm__engine_uuid(e)))
         return true;
     if (!qm__engine_read_record(e, error) ||
         !qm__engine_state(e, &state, error))

@@ -9,6 +9,9 @@
  */
 #include "engine/engine.h"
 
+/* Has a worker, dead or alive, prepared this node for a VM that it does not own
+ * yet? */
+bool qm__worker_is_receiving(const uint8_t *uuid);
 /* The resources for which a worker has died here.  The caller frees. */
 GStrv qm__dead_workers(void);
 /* BUSY: the migration is not over. */

@@ -120,18 +120,26 @@ roll_back(qm_engine *e, const char *why, bool *ret_committed, GError **error)
 }
 
 bool
+qm__engine_undo_save(qm_engine *e, GError **error)
+{
+    bool committed;
+
+    return qm__engine_need_xml(e, error) &&
+           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error) &&
+           roll_back(e, "the migration was interrupted", &committed, error);
+}
+
+bool
 qm__engine_finish_switchover(qm_engine *e, GError **error)
 {
-    bool owner, committed;
+    bool owner;
 
     if (!qm__engine_try_as_owner(e, &owner, error))
         return false;
     if (!owner || e->record.state != QM_STATE_SAVING ||
         !qm__switchover_is_ours(qm__engine_uuid(e), e->record.generation))
         return true;
-    return qm__engine_need_xml(e, error) &&
-           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error) &&
-           roll_back(e, "the migration was interrupted", &committed, error);
+    return qm__engine_undo_save(e, error);
 }
 
 /* The commit was cut off in between its two copies by a target that had seen
