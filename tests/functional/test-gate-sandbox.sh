@@ -7,11 +7,15 @@
 # only an intruder makes kills it, with a line in the log.  What it needs of
 # root, its keeper does.
 
-# shellcheck disable=SC2119,SC2016 # gate needs no arguments; $sp is gdb's
+# shellcheck disable=SC2119 # gate needs no arguments
 # shellcheck source-path=SCRIPTDIR source=gate-functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/gate-functions.sh" || exit 1
 begin "$@"
-requires gdb
+requires python3
+
+call() { # CALL ARGUMENT...
+    "$QM_SRC/tests/functional/syscall-in" "$pid" "$@"
+}
 
 status_of() { # PID FIELD
     sed -n "s/^$2:[[:space:]]*//p" "/proc/$1/status"
@@ -44,8 +48,7 @@ with socket.socket(socket.AF_UNIX) as s:
     peer = s.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
 sys.exit(struct.unpack("3i", peer)[1] != 0)
 PYTHON
-gdb -q -batch -p "$pid" -ex 'print ((int (*)(int, ...)) prctl)(3)' 2>&1 |
-    grep -q '^\$1 = 0' || fail "it can be dumped"
+is PR_GET_DUMPABLE "$(call prctl 3)" 0
 
 step "its keeper"
 keeper=$(pgrep -x quickmig-keeper) || fail "it has none"
@@ -129,47 +132,35 @@ wait "$client" 2>/dev/null
 stop
 
 # The call is made in the gate's main thread, as whoever got in would.
-forbidden() { # WHAT EXPRESSION
+forbidden() { # WHAT CALL ARGUMENT...
     step "forbidden: $1"
     gate
     pid=$(field pid)
     : >/run/gate.log
-    gdb -q -batch -p "$pid" -ex 'handle SIGSYS nostop noprint pass' \
-        -ex "print $2" >gdb.out 2>&1
-    wait_until 5 gone "$pid" || fail "it lives: $(cat gdb.out)"
+    call "${@:2}" >call.out 2>&1
+    wait_until 5 gone "$pid" || fail "it lives: $(cat call.out)"
     logged "^quickmig-gate\[0*$pid\]: error: system call [0-9]+ is forbidden" ||
-        fail "no last words: $(cat /run/gate.log gdb.out)"
+        fail "no last words: $(cat /run/gate.log call.out)"
 }
 
-forbidden "another program" \
-    '((int (*)(const char *, void *, void *)) execve)("/bin/true", 0, 0)'
-# Not fork(): the C library (2.41) blocks all signals in it, and a blocked
-# SIGSYS kills without last words.
-forbidden "another process" '((long (*)(long)) syscall)(57)'
-forbidden "another user" '((int (*)(unsigned)) setuid)(12345)'
-forbidden "memory to write and run" \
-    '((void *(*)(void *, long, int, int, int, long)) mmap)(0, 4096, 7, 34, -1, 0)'
-forbidden "code to run" '((int (*)(void *, long, int)) mprotect)((void *) ((long) $sp & ~4095), 4096, 7)'
+forbidden "another program" execve zeros
+forbidden "another process" fork
+forbidden "another user" setuid 12345
+forbidden "memory to write and run" mmap 0 4096 7 34 -1 0
+forbidden "code to run" mprotect stack 4096 7
 
 # 31 is SIGSYS; its handler ends the gate.
 step "no handler of another's takes its place"
 gate
 pid=$(field pid)
-gdb -q -batch -p "$pid" -ex 'print ((void *(*)(int, void *)) signal)(31, 0)' \
-    -ex 'print ((void *(*)(int, void *)) signal)(10, 0)' >gdb.out 2>&1
-grep -q '^\$1 = (void \*) 0xffffffffffffffff' gdb.out ||
-    fail "it was replaced: $(cat gdb.out)"
-grep -q '^\$2 = (void \*) 0x0' gdb.out || fail "not another: $(cat gdb.out)"
+[[ $(call rt_sigaction 31 zeros 0 8) == -* ]] || fail "it was replaced"
+is "another signal" "$(call rt_sigaction 10 zeros 0 8)" 0
 stop
 
 step "what is only unknown fails"
 gate
 pid=$(field pid)
-gdb -q -batch -p "$pid" \
-    -ex 'print ((int (*)(const char *, const char *)) link)("/run/a", "/run/b")' \
-    -ex 'print *((int *(*)(void)) __errno_location)()' >gdb.out 2>&1
-grep -q '^\$1 = -1' gdb.out || fail "link() worked: $(cat gdb.out)"
-grep -q '^\$2 = 38' gdb.out || fail "not ENOSYS: $(cat gdb.out)"
+is "link(), with ENOSYS" "$(call link zeros zeros)" -38
 field state >/dev/null || fail "it is gone"
 stop
 CLEANUP=()

@@ -6,11 +6,10 @@
 # core dumps, files that are made so that nobody can put a link in their way,
 # nobody but root in the runtime directory, a log that does not fill the disk.
 
-# shellcheck disable=SC2016 # gdb prints "$1"
 # shellcheck source-path=SCRIPTDIR source=functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/functions.sh" || exit 1
 isolate "$@"
-requires readelf gdb jq logrotate
+requires readelf python3 jq logrotate
 requires_built src/gate/quickmig-gate src/node/quickmigd src/cli/quickmig \
     resource-agents/VirtualMachine resource-agents/Node
 
@@ -70,8 +69,7 @@ pid=$!
 cleanup_fn kill -KILL "$pid"
 # It waits for a cluster that is not there, or has ended: then it is too late.
 not_dumpable() {
-    gdb -q -batch -p "$pid" -ex 'print ((int (*)(int, ...)) prctl)(3)' 2>&1 |
-        grep -q '^\$1 = 0'
+    [[ $("$QM_SRC/tests/functional/syscall-in" "$pid" prctl 3) == 0 ]] # PR_GET_DUMPABLE
 }
 wait_until 5 not_dumpable || fail "quickmigd can be dumped"
 grep -Eq '^Max core file size +0 +0' "/proc/$pid/limits" || fail "limit"
