@@ -4,8 +4,8 @@
 # timeout: 600
 # all: sim/scenarios has these cases, except the last
 #
-# A save and a restore give way to a failover, a failed start is retried, and one node of two
-# starts the VMs after a power failure.
+# A save and a restore give way to a failover, a failed start is retried, a killed reboot is
+# finished, and one node of two starts the VMs after a power failure.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -80,6 +80,30 @@ failed_start() {
     vm_same_boot big
 }
 
+cib_has() { # TEXT
+    [[ $(on "$DC" cibadmin --query) == *"$1"* ]]
+}
+
+# The default is what a killed vault move leaves.
+killed_commands() {
+    vm_remember web
+    on "$DC" cibadmin --modify --allow-create --scope configuration --xml-text "
+        <configuration><rsc_defaults><meta_attributes id='quickmig-calm'>
+        <rule id='rule' score='INFINITY'><date_expression id='end' operation='lt' end='2020-01-01T00:00:00Z'/></rule>
+        <nvpair id='pair' name='is-managed' value='false'/>
+        </meta_attributes></rsc_defaults></configuration>"
+    lab libvirtd "$DC" freeze
+    on "$DC" quickmig reboot web &
+    lab_wait_until 30 cib_has web-reboot-stopped || die "web is not being rebooted"
+    on "$DC" pkill -KILL -f 'quickmig [r]eboot'
+    lab libvirtd "$DC" thaw
+    LAB_POLL=1 lab_wait_until 120 logged "finishing an interrupted reboot" || die "web stays down"
+    vm_other_boot web
+    is_false cib_has web-reboot- || die "the reboot's settings are left"
+    is_false cib_has quickmig-calm || die "the expired default is left"
+    is_false logged "cannot remove the settings" || die "a removal has failed"
+}
+
 advice() {
     grep -om 1 'corosync-cmapctl [^#]*' <<<"$(on "$DC" quickmig status 2>&1 || true)"
 }
@@ -100,7 +124,7 @@ node_daemons_up
 DC=$DC_LAST OTHER=$(tr 12 21 <<<"$DC_LAST")
 start_on "$DC" big lun
 start_on "$OTHER" web file
-for step in save_gives_way restore_gives_way failed_start one_returns; do
+for step in save_gives_way restore_gives_way failed_start killed_commands one_returns; do
     say "--- $step"
     $step
 done

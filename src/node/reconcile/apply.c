@@ -193,6 +193,20 @@ apply_to(const qm_pass *p, qm_pass_vm *vm)
         qm__warning("%s: %s", id, why->message);
 }
 
+static void
+end_temporary(const qm_pass *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    if ((p->node.manage_all && !qm__temporary_manage_all(&why)) ||
+        (p->node.idle &&
+         !qm__temporary_remove_expired(p->temporary,
+                                       qm__deadline_in(QM_PASS_CALL), &why)))
+        qm__warning(
+            "cannot remove the settings of an interrupted command yet: %s",
+            why->message);
+}
+
 void
 qm__pass_apply(qm_pass *p)
 {
@@ -204,6 +218,7 @@ qm__pass_apply(qm_pass *p)
     start_checks(p);
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         apply_to(p, vm);
+    end_temporary(p);
     qm__attributes_reconcile(p->cib, p->self.name,
                              qm__deadline_in(QM_PASS_CALL));
     g_clear_error(&why);

@@ -281,6 +281,7 @@ qm__reconcile_decide(qm_node_view *node)
         decide_storage(node, vm);
     }
     node->fence = next_fence(node);
-    if (node->fence != QM_FENCE_NO)
+    node->manage_all = node->all_unmanaged && node->unclean && node->idle;
+    if (node->fence != QM_FENCE_NO || node->all_unmanaged)
         again_in(node, BUSY_S);
 }

@@ -43,6 +43,7 @@ qm__pass_clear(qm_pass *p)
     g_clear_pointer(&p->by_id, g_hash_table_unref);
     g_clear_pointer(&p->reports, g_hash_table_unref);
     g_clear_pointer(&p->waits, g_ptr_array_unref);
+    g_clear_pointer(&p->temporary, g_ptr_array_unref);
     qm__status_free(p->status);
     qm__cib_unref(p->cib);
 }
@@ -318,6 +319,7 @@ qm__pass_observe(qm_pass *p, GError **error)
         if (r->vm)
             (void) need_vm(p, r->id);
     find_dead_workers(p);
+    p->temporary = qm__temporary_list(p->cib);
     if (!find_guests(p, hung != NULL, error) || !claim_arrivals(p, error) ||
         !qm__loss_reports_read(p, error))
         return false;
@@ -326,12 +328,15 @@ qm__pass_observe(qm_pass *p, GError **error)
     p->node.now = qm__now();
     if (!read_parameters(p, error))
         return false;
-    if (!busy && p->node.fence == QM_FENCE_NO)
+    if (!busy && p->temporary->len == 0 && p->node.fence == QM_FENCE_NO)
         return true;
     if (!need_status(p, error) || !qm__pass_find_destinations(p, error))
         return false;
     QM_EACH_IN (qm_vm_view, v, p->node.vms)
         take_status(p, v);
+    QM_EACH (n, p->status->hosts)
+        p->node.unclean |= n->unclean;
+    p->node.all_unmanaged = qm__temporary_all_unmanaged(p->cib);
     p->node.idle = qm__dc_state(qm__deadline_in(QM_PASS_CALL)) == QM_DC_IDLE;
     return true;
 }

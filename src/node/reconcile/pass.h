@@ -24,10 +24,11 @@ typedef struct {
     GHashTable *by_id; /* resource to qm_pass_vm */
     qm_node self;
     qm_cib *cib;
-    qm_status *status;   /* NULL: all is well, so it was not read */
-    GHashTable *reports; /* of online nodes; see loss-report.c */
-    GPtrArray *waits;    /* qm_storage_wait */
-    unsigned strangers;  /* QEMUs that are no resources of ours */
+    qm_status *status;    /* NULL: all is well, so it was not read */
+    GHashTable *reports;  /* of online nodes; see loss-report.c */
+    GPtrArray *waits;     /* qm_storage_wait */
+    GPtrArray *temporary; /* IDs of settings that expire */
+    unsigned strangers;   /* QEMUs that are no resources of ours */
 } qm_pass;
 
 /* observe.c */

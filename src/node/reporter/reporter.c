@@ -165,6 +165,7 @@ on_left(void *opaque, const qm_mesh_peer *peer)
 
     qm__ops_import(peer->name, "");
     qm__departure_note(peer->name, time);
+    qm__reconcile_request(); /* its commands may have left settings */
     g_hash_table_insert(r->left, g_strdup(peer->name),
                         g_memdup2(&time, sizeof time));
     r->cib_read_at = 0;

@@ -8,6 +8,7 @@
 #include "handover.h"
 #include "pacemaker/read-cache.h"
 #include "ops/cluster/resource-wait.h"
+#include "pacemaker/edit/temporary.h"
 #include "pacemaker/probe-history.h"
 #include "pacemaker/simulate/simulation.h"
 
@@ -15,9 +16,6 @@
 #define STEPS   4  /* that it may make, each with all of the time */
 #define MARGIN  60 /* seconds */
 #define CALL    (60 * QM_S)
-
-#define CALM   "quickmig-calm"
-#define CALM_S 60
 
 static qm_handover_state
 parse(const char *text)
@@ -170,25 +168,6 @@ probe_affects_others(const qm_op_context *ctx, const char *id)
     return !qm__simulation_step(s, NULL) || qm__simulation_effects(s)->len > 0;
 }
 
-/* Unmanages all resources, through a default that expires if this command dies.
- * That also holds up failovers, so it is avoided where possible. */
-static bool
-calm_others(GError **error)
-{
-    g_autoptr(GDateTime) now = g_date_time_new_now_utc();
-    g_autoptr(GDateTime) end = g_date_time_add_seconds(now, CALM_S);
-    g_autofree char *text = g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
-    g_autofree char *xml = g_strdup_printf(
-        "<configuration><rsc_defaults><meta_attributes id=\"" CALM "\" "
-        "score=\"1000000\"><rule id=\"" CALM "-rule\" score=\"INFINITY\">"
-        "<date_expression id=\"" CALM "-end\" operation=\"lt\" end=\"%s\"/>"
-        "</rule><nvpair id=\"" CALM "-is-managed\" name=\"is-managed\" "
-        "value=\"false\"/></meta_attributes></rsc_defaults></configuration>",
-        text);
-
-    return qm__cib_apply(xml, error);
-}
-
 bool
 qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
             const char *node, int64_t deadline, GError **error)
@@ -198,14 +177,15 @@ qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
     g_autoptr(GError) why = NULL;
     bool calm = node != NULL && probe_affects_others(ctx, id), ok;
 
-    if (calm && (!await_shutdowns(ctx, deadline, error) || !calm_others(error)))
+    if (calm && (!await_shutdowns(ctx, deadline, error) ||
+                 !qm__temporary_unmanage_all(error)))
         return false;
     ok =
         qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
         qm__await_expected(ctx, &sight, deadline, error);
     if (ok && node != NULL) /* if this fails, quickmigd does it later */
         (void) qm__probe_duplicates_remove(qm__op_deadline(ctx), NULL);
-    if (calm && !qm__cib_remove("meta_attributes", CALM, &why))
+    if (calm && !qm__temporary_manage_all(&why))
         qm__op_warn(ctx, "%s; in a minute it ends by itself", why->message);
     return ok;
 }

@@ -16,6 +16,9 @@
 #define LASTS_S 900
 #define BRIEF_S 90
 
+#define CALM   "quickmig-calm"
+#define CALM_S 60
+
 #define UNTIL "<date_expression id=\"%s-end\" operation=\"lt\" end=\"%s\"/>"
 
 static const char *const suffixes[] = {"reboot-shutdown", "reboot-stopped",
@@ -114,14 +117,21 @@ qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
             add_place(cib, here, resource, node, end, error));
 }
 
+static char *
+time_in(int seconds)
+{
+    g_autoptr(GDateTime) now = g_date_time_new_now_utc();
+    g_autoptr(GDateTime) end = g_date_time_add_seconds(now, seconds);
+
+    return g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
+}
+
 static bool
 prepare(const char *resource, unsigned what, const char *node, int64_t deadline,
         qm_draft **ret, GError **error)
 {
-    g_autoptr(GDateTime) now = g_date_time_new_now_utc();
-    g_autoptr(GDateTime) end = g_date_time_add_seconds(
-        now, what & QM_TEMPORARY_BRIEF ? BRIEF_S : LASTS_S);
-    g_autofree char *until = g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
+    g_autofree char *until =
+        time_in(what & QM_TEMPORARY_BRIEF ? BRIEF_S : LASTS_S);
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
@@ -159,4 +169,62 @@ qm__temporary_stop(const char *resource, const char *node, const char *name,
            add(qm__walk_find(qm__draft_root(d), "meta_attributes", id), pair,
                error) &&
            qm__draft_commit(d, error);
+}
+
+bool
+qm__temporary_unmanage_all(GError **error)
+{
+    g_autofree char *text = time_in(CALM_S);
+    g_autofree char *xml = g_strdup_printf(
+        "<configuration><rsc_defaults><meta_attributes id=\"" CALM "\" "
+        "score=\"1000000\"><rule id=\"" CALM "-rule\" score=\"INFINITY\">"
+        "<date_expression id=\"" CALM "-end\" operation=\"lt\" end=\"%s\"/>"
+        "</rule><nvpair id=\"" CALM "-is-managed\" name=\"is-managed\" "
+        "value=\"false\"/></meta_attributes></rsc_defaults></configuration>",
+        text);
+
+    return qm__cib_apply(xml, error);
+}
+
+bool
+qm__temporary_all_unmanaged(const qm_cib *cib)
+{
+    return g_hash_table_contains(cib->ids, CALM);
+}
+
+bool
+qm__temporary_manage_all(GError **error)
+{
+    return qm__cib_remove("meta_attributes", CALM, error);
+}
+
+GPtrArray *
+qm__temporary_list(const qm_cib *cib)
+{
+    GPtrArray *ids = g_ptr_array_new_with_free_func(g_free);
+
+    if (qm__temporary_all_unmanaged(cib))
+        g_ptr_array_add(ids, g_strdup(CALM));
+    QM_EACH (r, cib->primitives) {
+        for (size_t i = 0; r->vm && i < G_N_ELEMENTS(suffixes); i++) {
+            g_autofree char *id = id_of(r->id, i);
+
+            if (g_hash_table_contains(cib->ids, id))
+                g_ptr_array_add(ids, g_steal_pointer(&id));
+        }
+    }
+    return ids;
+}
+
+/* The CIB manager compares the times, so one that was just renewed stays. */
+bool
+qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
+                             GError **error)
+{
+    g_autoptr(GDateTime) now = g_date_time_new_now_utc();
+    g_autofree char *path = g_date_time_format(
+        now, "/cib/configuration//*[translate(rule/date_expression/@end, "
+             "'-T:Z', '') < %Y%m%d%H%M%S]");
+
+    return qm__cib_remove_all(path, "@id", ids, deadline, error);
 }

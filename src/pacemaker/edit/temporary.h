@@ -31,4 +31,15 @@ bool qm__temporary_is_here(const qm_cib *cib, const char *resource);
 bool qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                         const char *node, const char *end, GError **error);
 
+/* For a minute at most.  It also holds up failovers, so avoid it if possible.
+ */
+bool qm__temporary_unmanage_all(GError **error);
+bool qm__temporary_all_unmanaged(const qm_cib *cib);
+bool qm__temporary_manage_all(GError **error);
+
+/* The IDs of all these settings in @cib.  Pure.  Unref the array. */
+GPtrArray *qm__temporary_list(const qm_cib *cib);
+bool qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
+                                  GError **error);
+
 #endif
