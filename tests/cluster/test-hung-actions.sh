@@ -13,7 +13,7 @@ set -euo pipefail
 . "$(dirname "$0")/pools.sh"
 
 GUEST=(--tick 1000 --disk 1000)
-LIMIT=$(($(patient 10) + 15)) # seconds: the usual time, and invariant 14
+LIMIT=$(($(patient 25) + 15)) # seconds, beside other labs; sim/hung-actions checks the 15 s
 VM=db
 
 # The DC survives: a new one would not wait for the action.
