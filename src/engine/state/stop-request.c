@@ -47,6 +47,15 @@ parse(const char *text, uint64_t generation, int64_t now_s, qm_stop *ret_action)
     return false;
 }
 
+/* A reboot's request shares a set with its role.  That set has a rule, which
+ * the model does not evaluate; it ends when the request does. */
+static bool
+has_its_role(const qm_cib *cib, const qm_cib_rsc *r)
+{
+    return qm__cib_is_stopped(cib, r) ||
+           qm__attr_unconditional(r->meta, QM_STOP_REQUEST) == NULL;
+}
+
 bool
 qm__stop_request_find(const qm_cib *cib, const char *resource,
                       uint64_t generation, int64_t now_s, qm_stop *ret_action)
@@ -54,7 +63,7 @@ qm__stop_request_find(const qm_cib *cib, const char *resource,
     const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
     const char *request = r != NULL ? qm__attr(r->meta, QM_STOP_REQUEST) : NULL;
 
-    return request != NULL && qm__cib_is_stopped(cib, r) &&
+    return request != NULL && has_its_role(cib, r) &&
            parse(request, generation, now_s, ret_action);
 }
 
