@@ -164,6 +164,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move/cancel.h \
 	src/ops/move/guest-load.c \
 	src/ops/move/guest-load.h \
+	src/ops/move/move-constraints.c \
+	src/ops/move/move-constraints.h \
 	src/ops/move/move-guard.c \
 	src/ops/move/move-guard.h \
 	src/ops/move/move-plan.c \

@@ -6,5 +6,6 @@
 # Variations of logic, on the simulated cluster.
 cd "$(dirname "$0")" || exit
 mapfile -t names < <(basename -s .sim scenarios/*.sim |
-    grep -vxE 'oracle|sweeps|arrivals|give-way|hung-.*|lost-storage|retries|scale')
+    grep -vxE -e 'oracle|sweeps|arrivals|give-way|hung-.*|lost-storage|retries|scale' \
+        -e 'stalled-recovery|interrupted-moves')
 exec ./run "${names[@]}"

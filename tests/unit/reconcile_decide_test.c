@@ -84,6 +84,23 @@ reboot_is_finished_after_its_stop(void **state)
     }
 }
 
+/* The VM migrates from second 30 to 100, and the DC is busy from 160 to 165. */
+static void
+move_is_finished_after_a_quiet_minute(void **state)
+{
+    qm_node_view node = {.now = T0};
+    qm_vm_view vm = {.moving = true, .active = true}, other = vm;
+
+    for (int s = 0; s <= 165; s++, node.now += QM_S) {
+        vm.calm = s < 30 || s >= 100;
+        other.calm = s >= 120;
+        node.idle = s < 160 || s == 165;
+        decide(&node, &vm, &other);
+        assert_int_equal(vm.changes, s == 165 ? QM_DO_END_MOVE : 0);
+        assert_int_equal(other.changes, 0);
+    }
+}
+
 static qm_vm_view
 lost(qm_loss loss)
 {
@@ -169,6 +186,7 @@ main(void)
         cmocka_unit_test(retries_back_off),
         cmocka_unit_test(retries_wait),
         cmocka_unit_test(reboot_is_finished_after_its_stop),
+        cmocka_unit_test(move_is_finished_after_a_quiet_minute),
         cmocka_unit_test(failover_needs_every_condition),
         cmocka_unit_test(neighbors_leave_first),
         cmocka_unit_test(one_node_is_fenced_at_a_time),

@@ -11,6 +11,7 @@
 #include "base/key-file.h"
 #include "base/log.h"
 #include "engine/action/postpone.h"
+#include "ops/move/move-constraints.h"
 #include "pacemaker/change.h"
 #include "pacemaker/edit/temporary.h"
 #include "pacemaker/fail-count.h"
@@ -207,6 +208,22 @@ end_temporary(const qm_pass *p)
             why->message);
 }
 
+static void
+end_moves(const qm_pass *p)
+{
+    g_autoptr(GPtrArray) ids = g_ptr_array_new();
+    g_autoptr(GError) why = NULL;
+
+    QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
+        if (vm->changes & QM_DO_END_MOVE)
+            g_ptr_array_add(ids, (gpointer) vm->resource);
+    if (ids->len > 0 && !qm__moves_finish(p->cib, ids, &why) &&
+        !g_error_matches(why, QM_ERROR, QM_ERROR_CONFLICT))
+        qm__warning(
+            "cannot remove the constraint of an interrupted move yet: %s",
+            why->message);
+}
+
 void
 qm__pass_apply(qm_pass *p)
 {
@@ -218,6 +235,7 @@ qm__pass_apply(qm_pass *p)
     start_checks(p);
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         apply_to(p, vm);
+    end_moves(p);
     end_temporary(p);
     qm__attributes_reconcile(p->cib, p->self.name,
                              qm__deadline_in(QM_PASS_CALL));

@@ -171,6 +171,24 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
     }
 }
 
+/* No back-off: an attempt changes no resource, and fails if another node was
+ * first. */
+static void
+decide_move(qm_node_view *node, qm_vm_view *vm)
+{
+    int64_t *since = &vm->memo.moved_at;
+
+    if (!vm->moving || !vm->calm) {
+        *since = 0;
+        return;
+    }
+    again_in(node, WATCH_S);
+    if (*since == 0)
+        *since = node->now;
+    if (node->idle && node->now - *since >= RETRY_BLIND)
+        vm->changes |= QM_DO_END_MOVE;
+}
+
 /* --- lost storage -------------------------------------------------------- */
 
 static bool
@@ -278,6 +296,7 @@ qm__reconcile_decide(qm_node_view *node)
         vm->changes = 0;
         decide_start(node, vm);
         decide_leftovers(node, vm);
+        decide_move(node, vm);
         decide_storage(node, vm);
     }
     node->fence = next_fence(node);

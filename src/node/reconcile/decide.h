@@ -28,6 +28,7 @@ typedef enum {
     QM_DO_POWER_OFF = 1 << 5,
     QM_DO_MIGRATE = 1 << 6,
     QM_DO_END_REBOOT = 1 << 7,
+    QM_DO_END_MOVE = 1 << 8,
 } qm_change;
 
 typedef struct {
@@ -41,6 +42,7 @@ typedef struct {
     bool obstacle;  /* this node's survey has found one */
     bool abandoned; /* by a command or a worker that has died */
     bool rebooting; /* the settings of quickmig reboot are in the CIB */
+    bool moving;    /* so is the constraint of quickmig move */
     qm_failed_start failed;
     /* From this node: */
     bool here;    /* it has a QEMU */

@@ -21,6 +21,7 @@ static const qm_key memo_keys[] = {
     MEMO(operation.retried_at),
     MEMO(had_obstacle),
     MEMO(settled),
+    MEMO(moved_at),
     MEMO(polled_at),
     MEMO(polls),
     {0},

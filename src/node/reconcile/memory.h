@@ -20,6 +20,7 @@ typedef struct {
     qm_backoff start, operation;
     bool had_obstacle; /* the survey named one after the failed start */
     int64_t settled;   /* the failed_at of a qm_storage_wait that is over */
+    int64_t moved_at;  /* at rest with a move's constraint since; 0: not */
     int64_t polled_at; /* its storage */
     unsigned polls;    /* for this failed start */
 } qm_memo;

@@ -224,12 +224,13 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
     v->abandoned |= qm__protect_is_unreleased(p->cib, id, self) ||
                     qm__vault_move_is_abandoned(p->cib, id, self);
     v->rebooting = qm__temporary_is_here(p->cib, id);
+    v->moving = qm__move_is_temporary(p->cib, id);
     v->storage = qm__access_load(id);
     if (v->storage.generation != vm->note.generation)
         v->storage = (qm_access){0};
     return v->duplicate || v->postponed || v->abandoned || v->rebooting ||
-           v->suspect || v->failed != QM_FAILED_NOT || v->lost_elsewhere ||
-           (v->here && v->storage.loss != QM_LOSS_NONE);
+           v->moving || v->suspect || v->failed != QM_FAILED_NOT ||
+           v->lost_elsewhere || (v->here && v->storage.loss != QM_LOSS_NONE);
 }
 
 static void

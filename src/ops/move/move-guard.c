@@ -2,11 +2,10 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A move begins only if the scheduler would move the VM and interrupt nothing
- * else.  Its constraint is removed only if the VM would then stay.
+ * else.
  */
 #include "config.h"
 #include <string.h>
-#include <poll.h>
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/cluster/postponed-stop.h"
@@ -21,11 +20,9 @@
 #include "ops/lookup/remote-vault.h"
 #include "pacemaker/cib.h"
 
-#define CALL     (20 * QM_S)
-#define MONITOR  (60 * QM_S)
-#define PROBE    (10 * QM_S)
-#define TRIES    3
-#define RETRY_MS 700
+#define CALL    (20 * QM_S)
+#define MONITOR (60 * QM_S)
+#define PROBE   (10 * QM_S)
 
 static bool
 check_place(const qm_place *place, const char *node, GError **error)
@@ -260,46 +257,6 @@ qm__move_recheck(const qm_mover *v, const qm_planner *p, GError **error)
 
     return qm__plan_move(p, &query, &effects, error) &&
            qm__effects_recheck(effects, v->effects, what, error);
-}
-
-GPtrArray *
-qm__moves_to_keep(const qm_op_context *ctx, const GPtrArray *resources,
-                  bool quiet)
-{
-    GPtrArray *kept = g_ptr_array_new();
-
-    for (unsigned i = 0; i < TRIES && resources->len > 0; i++) {
-        g_autoptr(qm_planner) p = NULL;
-
-        if (qm__planner_query(ctx, false, &p, NULL) &&
-            qm__plan_release(p, resources, kept, NULL)) {
-            QM_EACH_IN (const char, id, quiet ? NULL : kept)
-                qm__op_warn(
-                    ctx,
-                    "%s is kept on %s, which it would leave again by its other "
-                    "constraints, until: crm_resource --clear --resource %s",
-                    id, qm__simulation_node(p->base, id), id);
-            break;
-        }
-        g_ptr_array_set_size(kept, 0);
-        (void) poll(NULL, 0, RETRY_MS); /* a sleep: no descriptors */
-    }
-    return kept;
-}
-
-void
-qm__moves_withdraw(const qm_op_context *ctx, const GPtrArray *resources,
-                   const char *to)
-{
-    g_autoptr(GError) why = NULL;
-
-    if (qm__withdraw_moves(ctx, resources, "", to, qm__deadline_in(CALL), &why))
-        return;
-    QM_EACH_IN (const char, id, resources)
-        qm__op_warn(ctx,
-                    "the move's constraint is left (%s): crm_resource --clear "
-                    "--resource %s",
-                    why->message, id);
 }
 
 bool

@@ -16,15 +16,6 @@ bool qm__move_find(qm_mover *v, GError **error);
 bool qm__move_admit(qm_mover *v, bool plain, GError **error);
 /* REFUSED: it would now do more harm than was accepted. */
 bool qm__move_recheck(const qm_mover *v, const qm_planner *p, GError **error);
-/* Those of @resources (char *) whose constraints must stay, because others
- * would move them away again; none if unknown.  Warns of each, unless @quiet.
- */
-GPtrArray *qm__moves_to_keep(const qm_op_context *ctx,
-                             const GPtrArray *resources, bool quiet);
-/* Removes the constraints that move @resources to @to, and no others.  Warns on
- * failure. */
-void qm__moves_withdraw(const qm_op_context *ctx, const GPtrArray *resources,
-                        const char *to);
 /* Sets the error for a VM that Pacemaker has left on @node; returns false. */
 bool
 qm__move_refuse_unmoved(const qm_mover *v, const char *node, GError **error);

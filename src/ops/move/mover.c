@@ -8,6 +8,7 @@
 #include <string.h>
 #include "arrival.h"
 #include "base/timeouts.h"
+#include "move-constraints.h"
 #include "move-guard.h"
 #include "mover.h"
 #include "ops/cluster/cluster-retry.h"

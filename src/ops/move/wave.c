@@ -6,6 +6,7 @@
  * combine into something that neither has checked.
  */
 #include "config.h"
+#include "move-constraints.h"
 #include "move-guard.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/plan/planning.h"

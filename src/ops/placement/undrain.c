@@ -10,7 +10,7 @@
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
 #include "drain.h"
-#include "ops/move/move-guard.h"
+#include "ops/move/move-constraints.h"
 #include "pacemaker/change.h"
 #include "pacemaker/drain-record.h"
 #include "pacemaker/rest.h"

@@ -6,6 +6,10 @@
 #include "pacemaker/change.h"
 #include "elements.h"
 
+/* A move's constraint has crm_resource's id, so that --clear removes it.  The
+ * sign means nothing to Pacemaker, and tells it from an administrator's. */
+#define TEMPORARY_SCORE "+INFINITY"
+
 struct qm_draft {
     xmlDoc *doc;
     char *before; /* GRefString */
@@ -250,7 +254,29 @@ qm__draft_move(qm_draft *d, const char *prefix, const char *resource,
     qm__draft_drop_constraint(d, ban);
     (void) qm__edit_add(constraints(d), "rsc_location", "id", id, "rsc",
                         resource, "role", "Started", "node", node, "score",
-                        "INFINITY", NULL);
+                        TEMPORARY_SCORE, NULL);
+}
+
+bool
+qm__move_is_temporary(const qm_cib *cib, const char *resource)
+{
+    g_autofree char *id = g_strconcat(QM_MOVE_PREFIX, resource, NULL);
+
+    if (g_hash_table_contains(cib->ids, id))
+        QM_EACH (c, cib->constraints)
+            if (qm__same(c->id, id))
+                return qm__same(c->score, TEMPORARY_SCORE);
+    return false;
+}
+
+void
+qm__draft_keep_move(qm_draft *d, const char *resource)
+{
+    g_autofree char *id = g_strconcat(QM_MOVE_PREFIX, resource, NULL);
+    xmlNode *c = qm__edit_child(constraints(d), "rsc_location", "id", id);
+
+    if (c != NULL && qm__walk_has(c, "score", TEMPORARY_SCORE))
+        qm__edit_set(c, "score", "INFINITY", NULL);
 }
 
 void

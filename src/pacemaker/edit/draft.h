@@ -50,9 +50,13 @@ void qm__draft_order(qm_draft *d, const char *id, const char *first,
                      const char *then);
 void qm__draft_drop_constraint(qm_draft *d, const char *id);
 
-/* As crm_resource --move.  @prefix: of the constraint's id. */
+/* As crm_resource --move, but marked as temporary.  @prefix: of the
+ * constraint's id. */
 void qm__draft_move(qm_draft *d, const char *prefix, const char *resource,
                     const char *node);
+bool qm__move_is_temporary(const qm_cib *cib, const char *resource);
+/* Removes that mark, so that the constraint stays until somebody clears it. */
+void qm__draft_keep_move(qm_draft *d, const char *resource);
 /* Removes the constraint of such a move. */
 void qm__draft_release(qm_draft *d, const char *resource);
 /* As crm_attribute. */

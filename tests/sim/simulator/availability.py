@@ -5,6 +5,7 @@
 They are checked from the step "unattended" on.
 """
 import contextlib
+import math
 
 from .kernel import Failure
 
@@ -18,14 +19,15 @@ TIDY = 120
 
 COLD_COMMANDS = "poweroff", "shutdown", "reboot"
 LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
-             "//rsc_location[contains(@id, '-reboot-here')] | "
+             "//rsc_location[contains(@id, '-reboot-here') or "
+             "starts-with(@id, 'cli-')] | "
              "//nvpair[@name='terminate' or @name='is-managed' or "
              "@name='maintenance' or @name='quickmig-vault-mover']")
 UNMANAGED = ("//primitive[@id=$id]//nvpair["
              "@name='is-managed' or @name='maintenance']")
-# These keep no VM down, and stay if their command was killed or timed out.
-OF_COMMANDS = ("//rsc_location[starts-with(@id, 'cli-')] | "
-               "//*[contains(@id, '-reboot-shutdown')]")
+# It keeps no VM down, and expires if its command was killed or timed out.
+STOP_ACTION = "//*[contains(@id, '-reboot-shutdown')]"
+STOP_ACTION_LASTS = 900
 
 
 class Availability:
@@ -176,9 +178,12 @@ class Availability:
         return [vm for vm in self.world.vms
                 if self.is_wanted(vm) and not self.world.guest(vm).place()]
 
-    def leftovers(self):
-        return [element.get("id") for element in self.cib.root.xpath(
-            LEFTOVERS + f" | {OF_COMMANDS}" * self.all_succeeded)]
+    def leftovers(self, age=math.inf):
+        """Those that must be gone, so long after the recovery."""
+        limits = {LEFTOVERS: TIDY, STOP_ACTION: TIDY + (
+            0 if self.all_succeeded else STOP_ACTION_LASTS)}
+        return [element.get("id") for path, limit in limits.items()
+                if age > limit for element in self.cib.root.xpath(path)]
 
     def restore_nodes(self):
         for node in self.world.nodes.values():
@@ -200,7 +205,7 @@ class Availability:
                 running = now
             elif not self.leftovers():
                 return
-            if now - began > RECOVERY:
+            if running - began > RECOVERY:
                 raise Failure(f"no recovery of {self.down()}")
-            if now - running > TIDY:
-                raise Failure(f"left in the CIB: {self.leftovers()}")
+            if left := self.leftovers(now - running):
+                raise Failure(f"left in the CIB: {left}")
