@@ -12,6 +12,7 @@
 #include "engine-private.h"
 #include "give-way.h"
 #include "pacemaker/failover.h"
+#include "pacemaker/stalled-recovery.h"
 #include "base/patience.h"
 #include "base/share.h"
 
@@ -25,18 +26,23 @@
 /* What the action's own checks tell its watchdog. */
 static _Atomic int64_t checked_at, clear_until;
 
-/* Updates e->failover, if that is due. */
+/* Updates e->failover, if that is due.  An action that is @silent is not making
+ * room for the failed node's VMs, and also delays their starts. */
 static void
-query(qm_engine *e, bool after_fencing)
+query(qm_engine *e, bool silent)
 {
     int64_t now = qm__now(), deadline = MIN(now + QUERY_TIME, e->t.fallback);
 
     if (now < MAX(e->next_query, e->began + INTERVAL))
         return;
     g_clear_error(&e->failover);
-    if (qm__cluster_no_failover(e->resource, deadline, &e->failover) &&
-        after_fencing)
-        (void) qm__cluster_is_recovered(e->resource, deadline, &e->failover);
+    if (qm__cluster_no_failover(e->resource, deadline, &e->failover)) {
+        if (silent)
+            (void) qm__cluster_is_recovered(e->resource, deadline,
+                                            &e->failover);
+    } else if (!silent && qm__action_makes_room(e->resource, deadline)) {
+        g_clear_error(&e->failover);
+    }
     e->next_query = qm__deadline_in(
         CLAMP((qm__now() - now) * QUERY_SHARE, INTERVAL, INTERVAL_MAX));
 }
@@ -51,8 +57,6 @@ qm__engine_no_failover(qm_engine *e, GError **error)
            qm__fail(error, QM_ERROR_CANCELLED, "%s", e->failover->message);
 }
 
-/* An action that makes progress may be making room for the failed node's VMs.
- */
 bool
 qm__watchdog_no_failover(qm_engine *e, GError **error)
 {

@@ -7,6 +7,7 @@
 #include "internal.h"
 #include "cluster-attributes.h"
 #include "pacemaker/simulate/related.h"
+#include "stalled-recovery.h"
 
 /* A node that should be there and is not, a request to fence one, or a failure.
  */
@@ -22,8 +23,6 @@
  * true, so an administrator's request is told apart and never withdrawn. */
 #define TERMINATE "terminate"
 #define OURS      "2"
-
-#define LATELY (2 * QM_FENCING_OVERDUE)
 
 static bool
 is_unrecovered(const qm_status_rsc *r, const char *own)
@@ -90,8 +89,9 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
 {
     g_autoptr(qm_status) status = NULL;
     g_autoptr(qm_cib) cib = NULL;
+    const char *stalled;
 
-    if (!qm__cib_may_match(TROUBLE, deadline) ||
+    if (!(qm__node_left_lately() || qm__cib_may_match(TROUBLE, deadline)) ||
         !load_recovering(deadline, &status))
         return true;
     /* Pacemaker ignores the request of a node that is shutting down. */
@@ -107,13 +107,16 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
             failed_while_running(cib, r) && !is_related(cib, own, r->id))
             return qm__fail(error, QM_ERROR_CANCELLED,
                             "the recovery of %s is waiting", r->id);
-    return true;
+    stalled = qm__stalled_recovery(status, own, deadline);
+    return stalled == NULL ||
+           qm__fail(error, QM_ERROR_CANCELLED, "the recovery of %s is waiting",
+                    stalled);
 }
 
 bool
 qm__node_left_lately(void)
 {
-    return g_get_real_time() - qm__departure_latest() <= LATELY;
+    return g_get_real_time() - qm__departure_latest() <= QM_RECOVERY_LASTS;
 }
 
 static bool

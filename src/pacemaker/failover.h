@@ -13,8 +13,8 @@
 #include "pacemaker/model/status-model.h"
 
 /* LOST: a node has failed and is not fenced yet.  CANCELLED: a running VM that
- * no constraint ties to @own has failed.  true also when Pacemaker does not
- * answer. */
+ * no constraint ties to @own has failed, or its recovery has stalled.  true
+ * also when Pacemaker does not answer. */
 bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);
 /* Then its VMs may still be failing over.  This does not query Pacemaker. */
 bool qm__node_left_lately(void);
@@ -37,6 +37,7 @@ bool qm__own_fencing_request(bool wanted, int64_t deadline, GError **error);
 bool qm__node_wants_fencing(const char *node, int64_t deadline);
 
 #define QM_FENCING_OVERDUE (60 * QM_S) /* after a node has left */
+#define QM_RECOVERY_LASTS  (2 * QM_FENCING_OVERDUE)
 
 /* Has the last attempt to fence @node failed?  Pacemaker's history also has the
  * failures from before it left at @left_us (0: unknown); they do not count. */

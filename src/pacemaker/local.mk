@@ -96,6 +96,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/simulate/schedule.h \
 	src/pacemaker/simulate/simulation.c \
 	src/pacemaker/simulate/simulation.h \
+	src/pacemaker/stalled-recovery.c \
+	src/pacemaker/stalled-recovery.h \
 	src/pacemaker/stop-all.c \
 	src/pacemaker/stop-all.h \
 	src/pacemaker/tool.c \

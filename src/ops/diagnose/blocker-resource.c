@@ -281,9 +281,7 @@ free_capacity(const subject *s, const char *node, const char *name)
 static qm_blocker *
 lacks_capacity(const subject *s, const char *node)
 {
-    const char *strategy = qm__cib_property(s->cib, "placement-strategy");
-
-    if (strategy == NULL || strcmp(strategy, "default") == 0)
+    if (!qm__cib_counts_capacity(s->cib))
         return NULL;
     QM_EACH (a, s->primitive->utilization) {
         const char *name = a->name;

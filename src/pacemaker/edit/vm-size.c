@@ -117,15 +117,13 @@ qm__size_follow(const char *resource, qm_vm_size from, qm_vm_size to,
 {
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
-    const char *strategy;
 
     if (!qm__cib_load(deadline, &cib, error))
         return false;
     d = qm__draft_new(cib);
     if (!qm__size_edit(d, resource, from, to))
         return true;
-    strategy = qm__cib_property(cib, "placement-strategy");
-    return (strategy == NULL || strcmp(strategy, "default") == 0 ||
+    return (!qm__cib_counts_capacity(cib) ||
             check_effects(cib, resource, from, to, error)) &&
            qm__draft_commit(d, error);
 }

@@ -210,6 +210,14 @@ qm__cib_time(const char *text)
     return -1;
 }
 
+bool
+qm__cib_counts_capacity(const qm_cib *cib)
+{
+    const char *strategy = qm__cib_property(cib, "placement-strategy");
+
+    return strategy != NULL && strcmp(strategy, "default") != 0;
+}
+
 int64_t
 qm__cib_score(const char *text)
 {

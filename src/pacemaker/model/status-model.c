@@ -238,3 +238,12 @@ qm__fencing_failed_since(const qm_status *s, const char *node, int64_t since_us)
                    !is_before(f->completed, since_us);
     return false;
 }
+
+bool
+qm__any_fenced_since(const qm_status *s, int64_t since_us)
+{
+    QM_EACH (f, s->facts)
+        if (f->kind == QM_STATUS_FENCED && !is_before(f->completed, since_us))
+            return true;
+    return false;
+}

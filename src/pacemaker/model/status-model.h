@@ -78,5 +78,6 @@ bool qm__status_is_wanted(const qm_status_rsc *r);
  * before @since_us. */
 bool qm__fencing_failed_since(const qm_status *s, const char *node,
                               int64_t since_us);
+bool qm__any_fenced_since(const qm_status *s, int64_t since_us);
 
 #endif

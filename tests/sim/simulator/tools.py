@@ -7,6 +7,7 @@ Each method returns the exit code, the errors and the output.
 """
 import contextlib
 import re
+from datetime import UTC, datetime
 from pathlib import Path
 
 from lxml import etree
@@ -60,8 +61,20 @@ class Tools:
         yield 0.3
         yield self.controller.idle, max(int(milliseconds) / 1000 - 0.3, 0)
 
+    def fence_history(self):
+        history = etree.Element("fence_history")
+        for name, wall in self.controller.fenced_at.items():
+            etree.SubElement(
+                history, "fence_event", target=name, status="success",
+                completed=f"{datetime.fromtimestamp(wall, UTC):%F %TZ}")
+        return text_of(history)
+
     def crm_mon(self, call, argv):
-        return self.cib.read_with(argv)
+        code, errors, output = self.cib.read_with(argv)
+        if not any(word.startswith("--include") for word in argv):
+            output = output.replace("<status code",
+                                    self.fence_history() + "<status code")
+        return code, errors, output
 
     def crm_simulate(self, call, argv):
         return self.cib.read_with(argv, call.input)
