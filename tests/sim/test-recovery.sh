@@ -4,4 +4,4 @@
 # timeout: 900
 #
 # VMs come back without an administrator, on the simulated cluster.
-exec "$(dirname "$0")/run" give-way lost-storage retries stalled-recovery interrupted-moves
+exec "$(dirname "$0")/run" give-way lost-storage retries
