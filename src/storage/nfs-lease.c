@@ -49,7 +49,7 @@ time_left(const qm_nfs_server *s)
 }
 
 static bool
-unreachable(const qm_nfs_server *s, const char *why, GError **error)
+cannot_reach(const qm_nfs_server *s, const char *why, GError **error)
 {
     return qm__fail(error, QM_ERROR_IO, "cannot query NFS server %s: %s",
                     s->address, why);
@@ -66,16 +66,16 @@ open_rpc(qm_nfs_server *s, const struct addrinfo *to, GError **error)
     s->fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (s->fd < 0 ||
         setsockopt(s->fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) < 0)
-        return unreachable(s, g_strerror(errno), error);
+        return cannot_reach(s, g_strerror(errno), error);
     (void) bindresvport_sa(s->fd, NULL); /* only some servers need it */
     if (connect(s->fd, to->ai_addr, to->ai_addrlen) < 0)
-        return unreachable(
+        return cannot_reach(
             s, g_strerror(errno == EINPROGRESS ? ETIMEDOUT : errno), error);
     s->rpc = clnt_vc_create(s->fd, &address, NFS_PROGRAM, NFS_VERSION, 0, 0);
     if (s->rpc == NULL)
-        return unreachable(s, clnt_sperrno(rpc_createerr.cf_stat), error);
+        return cannot_reach(s, clnt_sperrno(rpc_createerr.cf_stat), error);
     s->rpc->cl_auth = authunix_create(name, 0, 0, 0, NULL);
-    return s->rpc->cl_auth != NULL || unreachable(s, "out of memory", error);
+    return s->rpc->cl_auth != NULL || cannot_reach(s, "out of memory", error);
 }
 
 bool
@@ -100,7 +100,7 @@ qm__nfs_connect(const qm_nfs_mount *mount, int64_t deadline,
     }
     code = getaddrinfo(mount->address, port, &hints, &to);
     if (code != 0)
-        return unreachable(s, gai_strerror(code), error);
+        return cannot_reach(s, gai_strerror(code), error);
     ok = open_rpc(s, to, error);
     freeaddrinfo(to);
     if (ok)
@@ -125,7 +125,7 @@ qm__nfs_disconnect(qm_nfs_server *s)
 
 /* libtirpc uses write(), which raises SIGPIPE on a closed connection. */
 static enum clnt_stat
-call_once(qm_nfs_server *s, nfs4_request *request)
+send_request(qm_nfs_server *s, nfs4_request *request)
 {
     nfs4_call compound = {.minor = s->minor, .requests = {1, request}};
     enum clnt_stat result;
@@ -153,9 +153,9 @@ call(qm_nfs_server *s, nfs4_request request, GError **error)
         if (s->allowed != NULL && !s->allowed(s->opaque, error))
             return false;
         result =
-            qm__passed(s->deadline) ? RPC_TIMEDOUT : call_once(s, &request);
+            qm__passed(s->deadline) ? RPC_TIMEDOUT : send_request(s, &request);
         if (result != RPC_SUCCESS)
-            return unreachable(s, clnt_sperrno(result), error);
+            return cannot_reach(s, clnt_sperrno(result), error);
         if (s->reply.status != ERR_DELAY)
             return true;
     }
