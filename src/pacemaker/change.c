@@ -5,11 +5,6 @@
  * API has no equivalent (doc/internals/decisions/0017-pacemaker-libraries.md).
  */
 #include "config.h"
-#include <string.h>
-#include <inttypes.h>
-#include <errno.h>
-#include <unistd.h>
-#include <glib/gstdio.h>
 #include "base/fail.h"
 #include "change.h"
 #include "internal.h"
@@ -17,7 +12,6 @@
 #define CALL      (30 * QM_S)
 #define NODE_CALL (20 * QM_S)
 #define FAIL_CALL (5 * QM_S)
-#define EXIT_OLD  103 /* CRM_EX_OLD */
 
 bool
 qm__cib_apply(const char *xml, GError **error)
@@ -26,82 +20,6 @@ qm__cib_apply(const char *xml, GError **error)
 
     return qm__library_call(request, xml, "change the cluster's configuration",
                             qm__deadline_in(CALL), NULL, error);
-}
-
-/* crm_diff reads files.  There may be passwords of fence devices in them. */
-static bool
-write_temporary(const char *text, char **ret_path, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-    int fd = g_file_open_tmp("quickmig-cib-XXXXXX", ret_path, &why);
-
-    if (fd >= 0 && close(fd) == 0 &&
-        g_file_set_contents_full(*ret_path, text, -1,
-                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        return true;
-    return qm__fail(error, QM_ERROR_IO,
-                    "cannot serialize the cluster's configuration: %s",
-                    why != NULL ? why->message : g_strerror(errno));
-}
-
-static bool
-make_patch(const char *before, const char *after, char **ret_patch,
-           GError **error)
-{
-    const char *argv[] = {"crm_diff", "--original",   before, "--new",
-                          after,      "--no-version", NULL};
-    g_autofree char *err = NULL;
-    int code;
-
-    if (!qm__tool_run(argv, NULL, qm__deadline_in(CALL), &code, ret_patch, &err,
-                      error))
-        return false;
-    return code == 0 || code == 1 || /* there is a difference */
-           qm__spawn_failed(argv[0], "compare configurations", code, err,
-                            error);
-}
-
-/* Pacemaker compares only those parts of the version that a patch names. */
-static bool
-apply_patch(const char *patch, int64_t epoch, GError **error)
-{
-    static const char *const argv[] = {"cibadmin", "--patch", "--xml-pipe",
-                                       "--sync-call", NULL};
-    g_autoptr(GString) text = g_string_new(patch);
-    g_autofree char *err = NULL,
-                    *first = g_strdup_printf("<version><source epoch='%" PRIi64
-                                             "'/></version><change ",
-                                             epoch);
-    int code;
-
-    if (epoch != QM_ANY_EPOCH)
-        (void) g_string_replace(text, "<change ", first, 1);
-    if (!qm__tool_run(argv, text->str, qm__deadline_in(CALL), &code, NULL, &err,
-                      error))
-        return false;
-    if (code == EXIT_OLD && epoch != QM_ANY_EPOCH)
-        return qm__fail(error, QM_ERROR_CONFLICT,
-                        "the cluster's configuration was changed meanwhile");
-    return code == 0 ||
-           qm__spawn_failed(argv[0], "change the cluster's configuration", code,
-                            err, error);
-}
-
-bool
-qm__cib_patch(const char *before, const char *after, int64_t epoch,
-              GError **error)
-{
-    g_autofree char *old = NULL, *new = NULL, *patch = NULL;
-    bool ok = write_temporary(before, &old, error) &&
-              write_temporary(after, &new, error) &&
-              make_patch(old, new, &patch, error) &&
-              apply_patch(patch, epoch, error);
-
-    if (old != NULL)
-        (void) g_unlink(old); /* at worst a private file stays */
-    if (new != NULL)
-        (void) g_unlink(new);
-    return ok;
 }
 
 bool

@@ -12,12 +12,6 @@
 
 /* Adds or updates what the <configuration> in @xml contains. */
 bool qm__cib_apply(const char *xml, GError **error);
-/* Applies the difference between two copies of the CIB, so that concurrent
- * changes by others are kept.  CONFLICT: the configuration is no longer that of
- * @epoch. */
-bool qm__cib_patch(const char *before, const char *after, int64_t epoch,
-                   GError **error);
-#define QM_ANY_EPOCH (-1)
 /* In one update, removes the elements at the XPath @path whose @key, such as
  * "@id", is one of the strings @values.  These have no spaces or quotes. */
 bool

@@ -69,6 +69,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/model/status-model.h \
 	src/pacemaker/nfs-clients.c \
 	src/pacemaker/nfs-clients.h \
+	src/pacemaker/patch.c \
+	src/pacemaker/patch.h \
 	src/pacemaker/placement.c \
 	src/pacemaker/placement.h \
 	src/pacemaker/pool-config.c \

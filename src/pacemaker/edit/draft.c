@@ -3,7 +3,7 @@
 #include "config.h"
 #include <string.h>
 #include "draft.h"
-#include "pacemaker/change.h"
+#include "pacemaker/patch.h"
 #include "elements.h"
 
 /* A move's constraint has crm_resource's id, so that --clear removes it.  The
@@ -98,10 +98,12 @@ bool
 qm__draft_commit_if(const qm_draft *d, int64_t epoch, GError **error)
 {
     g_autofree char *before = g_strdup(d->before), *after = qm__draft_text(d);
+    g_autofree char *admin = qm__walk_get(qm__draft_root(d), "admin_epoch");
 
     omit_status(before, after);
     return qm__same(before, after) ||
-           qm__cib_patch(before, after, epoch, error);
+           qm__cib_patch(before, after, g_ascii_strtoll(admin ?: "0", NULL, 10),
+                         epoch, error);
 }
 
 bool

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A patch names the version of the CIB that it applies to, and the one that it
+ * produces.  The former includes num_updates, which changes with the result of
+ * every action, so in a busy cluster it is stale before the patch arrives.
+ *
+ * Pacemaker also accepts a patch with only the version that it produces, and
+ * applies it unless the CIB is that new already.  It does not document this. So
+ * a patch that is rejected is sent again with both versions.
+ */
+#include "config.h"
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include <glib/gstdio.h>
+#include "base/fail.h"
+#include "base/xml-walk.h"
+#include "internal.h"
+#include "patch.h"
+
+#define CALL     (30 * QM_S)
+#define EXIT_OLD 103 /* CRM_EX_OLD */
+
+#define VERSION_OF(element)                                                    \
+    "<" element " admin_epoch='%" PRIi64 "' epoch='%" PRIi64                   \
+    "' num_updates='%" PRIi64 "'/>"
+
+typedef struct {
+    int64_t admin_epoch, epoch;
+    int64_t updates; /* -1: any */
+} cib_version;
+
+/* --- temporary files ----------------------------------------------------- */
+
+typedef char *temporary;
+
+static void
+remove_temporary(temporary path)
+{
+    (void) g_unlink(path); /* at worst a private file stays */
+    g_free(path);
+}
+
+G_DEFINE_AUTO_CLEANUP_FREE_FUNC(temporary, remove_temporary, NULL)
+
+/* There may be passwords of fence devices in it. */
+static bool
+write_temporary(const char *text, temporary *ret_path, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    int fd = g_file_open_tmp("quickmig-cib-XXXXXX", ret_path, &why);
+
+    if (fd >= 0 && close(fd) == 0 &&
+        g_file_set_contents_full(*ret_path, text, -1,
+                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+        return true;
+    return qm__fail(error, QM_ERROR_IO,
+                    "cannot serialize the cluster's configuration: %s",
+                    why != NULL ? why->message : g_strerror(errno));
+}
+
+/* --- patches ------------------------------------------------------------- */
+
+static bool
+make_patch(const char *before, const char *after, int64_t deadline,
+           char **ret_patch, GError **error)
+{
+    g_auto(temporary) old = NULL, new = NULL;
+    const char *argv[] = {"crm_diff", "--original",   NULL, "--new",
+                          NULL,       "--no-version", NULL};
+    g_autofree char *err = NULL;
+    int code;
+
+    if (!write_temporary(before, &old, error) ||
+        !write_temporary(after, &new, error))
+        return false;
+    argv[2] = old;
+    argv[4] = new;
+    if (!qm__tool_run(argv, NULL, deadline, &code, ret_patch, &err, error))
+        return false;
+    return code == 0 || code == 1 || /* there is a difference */
+           qm__spawn_failed(argv[0], "compare configurations", code, err,
+                            error);
+}
+
+static char *
+with_versions(const char *patch, const cib_version *from)
+{
+    GString *text = g_string_new(patch);
+    g_autoptr(GString) first = g_string_new("<version>");
+
+    if (from->updates >= 0)
+        g_string_append_printf(first, VERSION_OF("source"), from->admin_epoch,
+                               from->epoch, from->updates);
+    g_string_append_printf(first, VERSION_OF("target") "</version><change ",
+                           from->admin_epoch, from->epoch + 1, INT64_C(0));
+    if (from->epoch != QM_ANY_EPOCH)
+        (void) g_string_replace(text, "<change ", first->str, 1);
+    return g_string_free(text, FALSE);
+}
+
+/* @file: a CIB to change instead of the cluster's; may be NULL.  CONFLICT: it
+ * is newer than @from. */
+static bool
+send_patch(const char *file, const char *patch, const cib_version *from,
+           int64_t deadline, GError **error)
+{
+    g_autofree char *variable = g_strconcat("CIB_file=", file, NULL);
+    g_autofree char *text = with_versions(patch, from), *err = NULL;
+    const char *argv[] = {"env",     variable,     "cibadmin",
+                          "--patch", "--xml-pipe", NULL};
+    int code;
+
+    if (!qm__tool_run(file != NULL ? argv : argv + 2, text, deadline, &code,
+                      NULL, &err, error))
+        return false;
+    if (code == EXIT_OLD && from->epoch != QM_ANY_EPOCH)
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "the cluster's configuration was changed meanwhile");
+    return code == 0 ||
+           qm__spawn_failed("cibadmin", "change the cluster's configuration",
+                            code, err, error);
+}
+
+static int64_t
+number_of(const xmlNode *cib, const char *name)
+{
+    g_autofree char *text = qm__walk_get(cib, name);
+
+    return text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
+}
+
+/* Of the last <cib> in @xml: "select" wraps its answer in another one. */
+static bool
+parse_version(const char *xml, cib_version *ret, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    const xmlNode *cib;
+
+    if (!qm__walk_parse(xml, "the CIB's version", &doc, error))
+        return false;
+    cib = xmlDocGetRootElement(doc);
+    cib = qm__walk_child(cib, "cib") ?: cib;
+    *ret = (cib_version){number_of(cib, "admin_epoch"), number_of(cib, "epoch"),
+                         number_of(cib, "num_updates")};
+    return true;
+}
+
+static bool
+read_version(int64_t deadline, cib_version *ret, GError **error)
+{
+    static const char *const request[] = {"select", "/none", "/cib", NULL};
+    g_autofree char *xml = NULL;
+
+    return qm__library_call(request, NULL, "read the CIB's version", deadline,
+                            &xml, error) &&
+           parse_version(xml, ret, error);
+}
+
+/* With both versions, until it arrives between two updates of the status. */
+static bool
+send_exact_patch(const char *patch, const cib_version *from, int64_t deadline,
+                 GError **error)
+{
+    cib_version now;
+
+    while (read_version(deadline, &now, error)) {
+        g_autoptr(GError) why = NULL;
+
+        if (now.admin_epoch != from->admin_epoch || now.epoch != from->epoch)
+            return qm__fail(
+                error, QM_ERROR_CONFLICT,
+                "the cluster's configuration was changed meanwhile");
+        if (send_patch(NULL, patch, &now, deadline, &why))
+            return true;
+        if (why->code != QM_ERROR_CONFLICT)
+            return qm__propagate(error, &why);
+    }
+    return false;
+}
+
+bool
+qm__cib_patch(const char *before, const char *after, int64_t admin_epoch,
+              int64_t epoch, GError **error)
+{
+    const cib_version from = {admin_epoch, epoch, -1};
+    g_autoptr(GError) why = NULL;
+    g_autofree char *patch = NULL;
+    int64_t deadline;
+
+    if (!make_patch(before, after, qm__deadline_in(CALL), &patch, error))
+        return false;
+    deadline = qm__deadline_in(CALL);
+    if (send_patch(NULL, patch, &from, deadline, &why))
+        return true;
+    if (epoch == QM_ANY_EPOCH || why->code == QM_ERROR_TIMEOUT)
+        return qm__propagate(error, &why);
+    return send_exact_patch(patch, &from, deadline, error);
+}
+
+/* --- the test ------------------------------------------------------------ */
+
+/* A patch for the version @at of @cib applies, and one for an earlier
+ * configuration does not. */
+static bool
+test_versions(const char *cib, const char *patch, cib_version at,
+              int64_t deadline, GError **error)
+{
+    g_auto(temporary) file = NULL;
+    g_autoptr(GError) why = NULL;
+    cib_version stale = at;
+
+    stale.epoch--;
+    if (!write_temporary(cib, &file, error))
+        return false;
+    if (send_patch(file, patch, &stale, deadline, &why))
+        return qm__fail(error, QM_ERROR_MISMATCH,
+                        "cibadmin applies a patch for an outdated "
+                        "configuration");
+    if (why->code != QM_ERROR_CONFLICT)
+        return qm__propagate(error, &why);
+    return send_patch(file, patch, &at, deadline, error);
+}
+
+bool
+qm__cib_test_patch(int64_t deadline, bool *ret_slow, GError **error)
+{
+    static const char *const argv[] = {"cibadmin", "--empty", NULL};
+    g_autofree char *empty = NULL, *err = NULL, *patch = NULL;
+    g_autoptr(GString) after = NULL;
+    g_autoptr(GError) why = NULL;
+    cib_version exact, any;
+    int code;
+
+    if (!qm__tool_run(argv, NULL, deadline, &code, &empty, &err, error) ||
+        (code != 0 &&
+         !qm__spawn_failed(argv[0], "create a CIB", code, err, error)) ||
+        !parse_version(empty, &exact, error))
+        return false;
+    after = g_string_new(empty);
+    (void) g_string_replace(after, "<nodes/>",
+                            "<nodes><node id='1' uname='test'/></nodes>", 1);
+    if (!make_patch(empty, after->str, deadline, &patch, error))
+        return false;
+    any = exact;
+    any.updates = -1;
+    *ret_slow = !test_versions(empty, patch, any, deadline, &why);
+    /* Only a patch that is rejected is sent again. */
+    if (g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
+        return qm__propagate(error, &why);
+    return why == NULL || test_versions(empty, patch, exact, deadline, error);
+}
