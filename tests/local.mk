@@ -110,6 +110,13 @@ tests_cluster_skewed_clock_la_CFLAGS = -Wall
 tests_cluster_skewed_clock_la_LDFLAGS = \
 	-module -avoid-version -shared -rpath /nowhere
 
+# Preloaded into libvirtd: it buffers the stream of a restore.
+check_LTLIBRARIES += tests/cluster/buffered-restore.la
+tests_cluster_buffered_restore_la_SOURCES = tests/cluster/buffered-restore.c
+tests_cluster_buffered_restore_la_CFLAGS = -Wall
+tests_cluster_buffered_restore_la_LDFLAGS = \
+	-module -avoid-version -shared -rpath /nowhere
+
 # Vaults on LUNs, as several nodes see them.
 check_PROGRAMS += tests/functional/vault-lun-test
 tests_functional_vault_lun_test_SOURCES = tests/functional/vault-lun-test.c \

@@ -3,7 +3,7 @@
 /*
  * Looking at everything that the checks judge.  Each look has a deadline, and
  * one that fails is kept as what it is: something that could not be seen.
- * Nothing is registered, reserved, locked or changed.
+ * No VM and no storage is registered, reserved, locked or changed.
  */
 #include "config.h"
 #include <string.h>
@@ -300,6 +300,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
         cli_patient_volumes(p);
     }
     ask_libvirt(ctx, p);
+    cli_patient_migration(ctx, p);
     (void) qm__initiator_name(&p->initiator, &p->initiator_error);
     look_at_paths(p);
     look_at_clock(p);
@@ -331,6 +332,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_pointer(&p->secrets, g_ptr_array_unref);
     qm__inventory_free(p->host);
     g_clear_error(&p->host_error);
+    qm__rehearsal_free(p->migration);
     g_free(p->initiator);
     g_clear_error(&p->initiator_error);
     g_clear_pointer(&p->paths, g_ptr_array_unref);

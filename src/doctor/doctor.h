@@ -128,7 +128,8 @@ typedef struct {
     GPtrArray *direct;        /* cli_finding; NULL: not tested */
     qm_inventory *host;       /* NULL: @host_error */
     GError *host_error;
-    char *initiator; /* NULL: @initiator_error */
+    qm_rehearsal *migration; /* this node's migration test; NULL: not run */
+    char *initiator;         /* NULL: @initiator_error */
     GError *initiator_error;
     GPtrArray *paths;       /* cli_path_state */
     GPtrArray *weak_mounts; /* qm_weak_mount; NULL: not looked for */
@@ -148,6 +149,8 @@ void cli_patient_gather(const qm_op_context *ctx, cli_patient *p);
 void cli_patient_secrets(const qm_op_context *ctx, cli_patient *p);
 /* doctor-direct.c: likewise */
 void cli_patient_direct(const qm_op_context *ctx, cli_patient *p);
+/* doctor-migration.c: likewise */
+void cli_patient_migration(const qm_op_context *ctx, cli_patient *p);
 /* doctor-readiness.c: likewise; corrects @statuses */
 void cli_patient_simulate(const qm_op_context *ctx, cli_patient *p);
 /* doctor-attached.c: likewise */
@@ -294,6 +297,9 @@ void cli_check_workers(cli_examination *x);
 /* doctor-sbd.c */
 void cli_check_sbd(cli_examination *x);
 void cli_check_boards(cli_examination *x);
+
+/* doctor-migration.c */
+void cli_check_migration(cli_examination *x);
 
 /* doctor-peers.c */
 void cli_check_clocks(cli_examination *x);

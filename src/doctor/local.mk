@@ -15,6 +15,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-host.c \
 	src/doctor/doctor-load.c \
 	src/doctor/doctor-lvm.c \
+	src/doctor/doctor-migration.c \
 	src/doctor/doctor-nfs.c \
 	src/doctor/doctor-node.c \
 	src/doctor/doctor-params.c \

@@ -141,6 +141,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/transport-table.c \
 	src/engine/migrate/transport.c \
 	src/engine/migrate/transport.h \
+	src/engine/migrate/vault/incoming.c \
+	src/engine/migrate/vault/incoming.h \
 	src/engine/migrate/vault/save-start.c \
 	src/engine/migrate/vault/save-start.h \
 	src/engine/migrate/vault/save-stream.c \
@@ -158,6 +160,9 @@ src_libqmcore_la_SOURCES += \
 	src/engine/record/guest-events.c \
 	src/engine/record/guest-events.h \
 	src/engine/record/transition.c \
+	src/engine/rehearsal/migration-test.c \
+	src/engine/rehearsal/migration-test.h \
+	src/engine/rehearsal/migration-trial.c \
 	src/engine/rehearsal/rehearse-disks.c \
 	src/engine/rehearsal/rehearse-host.c \
 	src/engine/rehearsal/rehearse.c \

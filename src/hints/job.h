@@ -43,7 +43,12 @@ typedef enum {
     QM_QEMU_UNREPORTED, /* an older release */
     QM_QEMU_STARTING,
     QM_QEMU_LOADING,
+    QM_QEMU_STARVED, /* libvirt has read all that there is, and wants more */
 } qm_qemu_stage;
+
+/* What it means if that lasts.  Takes the node's name. */
+#define QM_NO_OVERLAP                                                          \
+    "libvirt on %s does not start QEMU before it has read the guest's memory"
 
 #define QM_JOB_TEXT_MAX 1024 /* bytes */
 
@@ -63,8 +68,8 @@ typedef struct {
     uint32_t direct;   /* 1: from QEMU to QEMU; a target says so if it agrees */
     uint32_t throttle; /* percent of its CPU time that the guest loses */
     uint32_t usage;    /* of its busiest vCPU, in thousandths of a CPU */
-    uint32_t qemu;     /* target: a qm_qemu_stage */
-    uint32_t resets;   /* source, 1: its QEMU's exit will give files to root */
+    uint32_t qemu;   /* a qm_qemu_stage; source: STARVED if it gave up on it */
+    uint32_t resets; /* source, 1: its QEMU's exit will give files to root */
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */

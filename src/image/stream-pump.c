@@ -9,6 +9,11 @@
  * the reader goes away, the beginning is sent once more, to whoever opens the
  * path next; when it has read beyond the XML, it will stay.
  *
+ * libvirt 12 reads the second time through a helper that passes on whole blocks
+ * only, and starts QEMU when it has the XML.  A migration sends no memory
+ * before that, so the zeros that follow the XML are extended to the end of a
+ * block.
+ *
  * Invariant: whoever opens the path gets the stream from its first byte, and
  * nobody waits for ever in an open of it.  Once libvirt has opened it for the
  * last time, the path stays until qm__fifo_free(): libvirt's security drivers
@@ -29,6 +34,7 @@
 
 #define PIECE       (64 * 1024)
 #define KEPT_MAX    (4 * 1024 * 1024) /* more XML than libvirt ever writes */
+#define BLOCK       (1024 * 1024)     /* of libvirt_iohelper */
 #define LOOK_AGAIN  2  /* ms, while the reader takes the last bytes */
 #define START_AGAIN 10 /* ms, while QEMU starts */
 
@@ -116,6 +122,21 @@ is_hung_up(int fd)
     return poll(&p, 1, 0) > 0 && (p.revents & POLLERR) != 0;
 }
 
+static void
+pad_beginning(pump *p)
+{
+    uint64_t end = beginning(p);
+    guint have = p->sent->len, zeros = (BLOCK - end % BLOCK) % BLOCK;
+    uint32_t length = (uint32_t) (end + zeros - QM_SAVE_HEADER);
+
+    if (end > have)
+        return;
+    g_byte_array_set_size(p->sent, have + zeros);
+    memmove(p->sent->data + end + zeros, p->sent->data + end, have - end);
+    memset(p->sent->data + end, 0, zeros);
+    memcpy(p->sent->data + QM__AT_DATA_LEN, &length, sizeof length);
+}
+
 /* The reader went away after the beginning: from the start, for the next. */
 static bool
 start_again(pump *p)
@@ -132,6 +153,7 @@ start_again(pump *p)
     p->last_open = true;
     set_blocking(p->out);
     (void) fcntl(p->out, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
+    pad_beginning(p);
     return put(p->out, p->sent->data, p->sent->len);
 }
 

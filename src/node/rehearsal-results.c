@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "pacemaker/cluster.h"
+#include "engine/rehearsal/migration-test.h"
 #include "node/reconcile/attributes.h"
 #include "rehearsals.h"
 #include "survey-publish.h"
@@ -223,6 +224,19 @@ is_due(const char *resource, int64_t interval, int64_t up)
     return qm__rehearsal_is_due(last, &t);
 }
 
+/* One that has found a problem is repeated like a rehearsal that keeps failing.
+ */
+static bool
+is_migration_test_due(int64_t interval, int64_t up)
+{
+    g_autoptr(qm_rehearsal) last = qm__migration_test_load();
+    qm_rehearsal_timing t = {g_get_real_time(), interval, up, up, UINT_MAX};
+
+    if (last != NULL && last->reason != NULL)
+        last->state = QM_REHEARSAL_FAILED;
+    return qm__rehearsal_is_due(last, &t);
+}
+
 static void
 list_due(const GPtrArray *vms, int64_t interval)
 {
@@ -231,6 +245,8 @@ list_due(const GPtrArray *vms, int64_t interval)
     g_autoptr(GString) due = g_string_new(NULL);
     int64_t up = survey_file_age(dir, "started", "");
 
+    if (is_migration_test_due(interval, up))
+        g_string_append(due, QM_DUE_MIGRATION_TEST " ");
     QM_EACH_IN (const survey_vm, vm, vms)
         if (!vm->here && is_due(vm->resource, interval, up))
             g_string_append_printf(due, "%s ", vm->resource);

@@ -15,6 +15,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "base/spawn.h"
+#include "engine/rehearsal/migration-test.h"
 #include "engine/rehearsal/rehearse.h"
 #include "node.h"
 #include "rehearsals.h"
@@ -71,6 +72,7 @@ sweep(void)
 
     if (!qm__rehearsal_sweep(NULL, qm__deadline_in(CALL), &why))
         qm__info("%s", why->message); /* each rehearsal sweeps, too */
+    qm__migration_test_sweep();
 }
 
 /* NULL: no such resource. */
@@ -135,6 +137,18 @@ rehearse(const char *resource)
                 r->reason != NULL ? ": " : "",
                 r->reason != NULL ? r->reason : "");
     return has_failed(r) != (has_failed(last) && !last->outdated);
+}
+
+/* Returns true: the node's facts may have changed. */
+static bool
+test_migration(void)
+{
+    g_autoptr(qm_rehearsal) r = qm__migration_test_run();
+
+    qm__log(r->reason != NULL ? QM_LOG_WARNING : QM_LOG_INFO,
+            "migration test: %s%s%s", qm__rehearsal_state_name(r->state),
+            r->reason != NULL ? ": " : "", r->reason != NULL ? r->reason : "");
+    return true;
 }
 
 /* @resources: whose vaults it reads again; may be NULL. */
@@ -221,7 +235,9 @@ run_due(char **resources)
     bool changed = false;
 
     for (guint i = 0; resources[i] != NULL && await_turn(i == 0); i++)
-        changed |= rehearse(resources[i]);
+        changed |= strcmp(resources[i], QM_DUE_MIGRATION_TEST) == 0
+                       ? test_migration()
+                       : rehearse(resources[i]);
     lock = qm__rehearsals_lock(qm__deadline_in(CALL));
     if (changed)
         survey(NULL);

@@ -33,6 +33,9 @@ void qm__rehearsals_publish(int64_t deadline);
 #define QM_REHEARSE_REQUESTED "QM_REHEARSE_REQUESTED"
 #define QM_REHEARSE_DUE       "QM_REHEARSE_DUE"
 
+/* Among the due ones, the migration test.  No resource has such a name. */
+#define QM_DUE_MIGRATION_TEST ":migration"
+
 /* `quickmigd --rehearsals`: sweeps, then runs a batch.  One of due rehearsals
  * ends early when its standard input is closed. */
 int qm__rehearsals_main(void);

@@ -18,6 +18,7 @@
 #include <glib/gstdio.h>
 #include <uuid/uuid.h>
 #include "definitions.h"
+#include "engine/rehearsal/migration-test.h"
 #include "rating/uplinks.h"
 #include "pacemaker/cib.h"
 #include "domain/cpu.h"
@@ -241,6 +242,17 @@ log_uplinks(const survey *s)
 }
 
 static void
+add_migration_test(qm_node_facts *facts)
+{
+    g_autoptr(qm_rehearsal) r = qm__migration_test_load();
+
+    if (r == NULL || r->outdated)
+        return;
+    facts->migration_test = r->state;
+    facts->migration_problem = g_steal_pointer(&r->reason);
+}
+
+static void
 report(survey *s)
 {
     g_autofree char *uplinks = qm__uplinks_format(s->uplinks);
@@ -251,6 +263,7 @@ report(survey *s)
     s->view->facts->storage_us = survey_latency(s->vms, s->dir);
     s->view->facts->storage_mbs = survey_rate(s->vms, s->dir);
     survey_network(s->dir, s->view->facts);
+    add_migration_test(s->view->facts);
     log_uplinks(s);
     survey_tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
     steady(s);

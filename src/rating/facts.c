@@ -10,6 +10,7 @@
 #define FORMAT       1
 #define TEXT_MAX     4096 /* bytes */
 #define NAME_MAX_LEN 64   /* bytes of a CPU's name */
+#define PROBLEM_MAX  512  /* bytes */
 #define OFTEN        (30 * QM_S)
 #define SELDOM       (600 * QM_S)
 #define LOAD_STEP    20 /* per cent */
@@ -40,6 +41,7 @@ static const field fields[] = {
     FIELD(net_mbs, 10000000),
     FIELD(libvirt, UINT64_C(1) << 40),
     FIELD(qemu, UINT64_C(1) << 40),
+    FIELD(migration_test, 255),
 };
 
 /* Each is a member of its own, 0 or 1, as earlier releases expect. */
@@ -86,6 +88,9 @@ qm__facts_to_json(const qm_node_facts *facts)
         json_object_set_string_member(o, "cpu_vendor", facts->cpu_vendor);
     if (facts->cpu_model != NULL)
         json_object_set_string_member(o, "cpu_model", facts->cpu_model);
+    if (facts->migration_problem != NULL)
+        json_object_set_string_member(o, "migration_problem",
+                                      facts->migration_problem);
     for (size_t i = 0; i < G_N_ELEMENTS(fields); i++)
         json_object_set_int_member(o, fields[i].name,
                                    (gint64) get(facts, &fields[i]));
@@ -96,12 +101,12 @@ qm__facts_to_json(const qm_node_facts *facts)
 }
 
 static char *
-name_in(JsonObject *object, const char *member)
+text_in(JsonObject *object, const char *member, size_t max)
 {
     JsonNode *node = json_object_get_member(object, member);
 
     return node != NULL && json_node_get_value_type(node) == G_TYPE_STRING
-               ? g_strndup(json_node_get_string(node), NAME_MAX_LEN)
+               ? g_strndup(json_node_get_string(node), max)
                : NULL;
 }
 
@@ -119,9 +124,11 @@ qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error)
                         "cannot parse a node's published facts");
     object = json_node_get_object(root);
     facts = g_new0(qm_node_facts, 1);
-    facts->quickmig = name_in(object, "quickmig");
-    facts->cpu_vendor = name_in(object, "cpu_vendor");
-    facts->cpu_model = name_in(object, "cpu_model");
+    facts->quickmig = text_in(object, "quickmig", NAME_MAX_LEN);
+    facts->cpu_vendor = text_in(object, "cpu_vendor", NAME_MAX_LEN);
+    facts->cpu_model = text_in(object, "cpu_model", NAME_MAX_LEN);
+    facts->migration_problem =
+        text_in(object, "migration_problem", PROBLEM_MAX);
     for (size_t i = 0; i < G_N_ELEMENTS(fields); i++) {
         gint64 value =
             json_object_get_int_member_with_default(object, fields[i].name, 0);
@@ -153,6 +160,7 @@ qm__facts_free(qm_node_facts *facts)
     g_free(facts->quickmig);
     g_free(facts->cpu_vendor);
     g_free(facts->cpu_model);
+    g_free(facts->migration_problem);
     g_free(facts);
 }
 
@@ -164,7 +172,9 @@ is_other_host(const qm_node_facts *a, const qm_node_facts *b)
            g_strcmp0(a->cpu_model, b->cpu_model) != 0 || a->cpus != b->cpus ||
            a->memory != b->memory || a->libvirt != b->libvirt ||
            a->qemu != b->qemu || a->link_mbs != b->link_mbs ||
-           a->features != b->features;
+           a->features != b->features ||
+           a->migration_test != b->migration_test ||
+           g_strcmp0(a->migration_problem, b->migration_problem) != 0;
 }
 
 static bool

@@ -40,6 +40,8 @@ typedef struct {
                                    unknown */
     uint64_t libvirt, qemu;     /* versions, as libvirt counts them */
     unsigned features;          /* qm_feature */
+    unsigned migration_test;    /* a qm_rehearsal_state */
+    char *migration_problem;    /* what that test has found; NULL: nothing */
 } qm_node_facts;
 
 /* One line of JSON; the caller frees. */

@@ -3,6 +3,7 @@
 #include "config.h"
 #include <stdio.h>
 #include <string.h>
+#include <libvirt/virterror.h>
 #include "base/fail.h"
 #include "agent-reply.h"
 #include "base/timeouts.h"
@@ -137,13 +138,28 @@ qm__vm_touched_memory(qm_vm *vm)
     return bytes != 0 ? bytes : UINT64_MAX;
 }
 
-bool
-qm__vm_lacks_process(qm_vm *vm)
+static bool
+run_control(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    pid_t pid;
+    virDomainControlInfo info;
 
-    return qm__vm_is_near(vm) && qm__vm_process(vm->uuid_text, &pid, NULL) &&
-           pid == 0;
+    if (virDomainGetControlInfo(args->domain, &info, 0) != 0)
+        return virGetLastErrorCode() == VIR_ERR_OPERATION_INVALID; /* is off */
+    *(qm_launch *) args->data =
+        info.state == VIR_DOMAIN_CONTROL_OK ? QM_LAUNCH_DONE : QM_LAUNCH_BUSY;
+    return true;
+}
+
+qm_launch
+qm__vm_launch(qm_vm *vm, int64_t deadline)
+{
+    static const qm__vm_op op = {"querying its monitor's state", run_control,
+                                 QM_CALL_IF_DOMAIN};
+    qm_launch launch;
+
+    return qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(&launch), NULL)
+               ? launch
+               : QM_LAUNCH_BUSY;
 }
 
 /* --- vCPUs --------------------------------------------------------------- */

@@ -23,8 +23,14 @@ bool qm__vm_dirty_rate(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
 /* Bytes of guest memory that have ever been written; the rest is zeros.
  * UINT64_MAX: unknown. */
 uint64_t qm__vm_touched_memory(qm_vm *vm);
-/* Is it certain that its QEMU has not been started? */
-bool qm__vm_lacks_process(qm_vm *vm);
+
+typedef enum {
+    QM_LAUNCH_NONE, /* libvirt has not begun to start QEMU */
+    QM_LAUNCH_BUSY, /* it is doing so, or does not answer */
+    QM_LAUNCH_DONE, /* QEMU is ready for commands */
+} qm_launch;
+
+qm_launch qm__vm_launch(qm_vm *vm, int64_t deadline);
 
 /* A throttle for its vCPUs.  UNSUPPORTED: QEMU runs on another host. */
 bool

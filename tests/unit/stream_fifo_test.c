@@ -19,7 +19,8 @@
 #include "base/timeouts.h"
 #include "unit.h"
 
-#define BODY (3 * 1024 * 1024 + 7) /* more than any pipe holds */
+#define BLOCK (1024 * 1024)         /* of libvirt_iohelper */
+#define BODY  (3 * 1024 * 1024 + 7) /* more than any pipe holds */
 
 typedef struct {
     char *dir;
@@ -365,14 +366,29 @@ get(int fd, uint8_t *data, size_t length)
     return have;
 }
 
-/* As libvirt 11.2 restores: header and XML; then all of it, from the start.
- * Ends with 0 when all came, 1 when the second time is cut short, 2 when the
- * first is. */
+/* Does the first block have the @beginning bytes of @image, and then zeros
+ * which its header counts? */
+static bool
+has_padded_head(int fd, const uint8_t *image, size_t beginning)
+{
+    const uint32_t padded = BLOCK - QM_SAVE_HEADER;
+    g_autofree uint8_t *block = g_malloc(BLOCK), *expected = g_malloc0(BLOCK);
+
+    memcpy(expected, image, beginning);
+    memcpy(expected + 20, &padded, sizeof(padded));
+    return get(fd, block, BLOCK) == BLOCK &&
+           memcmp(block, expected, BLOCK) == 0;
+}
+
+/* As libvirt 12 restores: header and XML; then all of it, from the start and in
+ * blocks.  Ends with 0 when all came, 1 when the second time is cut short, 2
+ * when the first is. */
 static void
 restore_as_new_libvirt(const char *path, const uint8_t *image, size_t length,
                        size_t beginning)
 {
     g_autofree uint8_t *buf = g_malloc(length + 1);
+    size_t rest = length - beginning;
     int fd = open(path, O_RDONLY);
 
     if (get(fd, buf, beginning) < beginning)
@@ -380,8 +396,9 @@ restore_as_new_libvirt(const char *path, const uint8_t *image, size_t length,
     close(fd);
     g_usleep(20000); /* it parses the XML */
     fd = open(path, O_RDONLY);
-    leave(fd < 0 || get(fd, buf, length) < length ||
-          memcmp(buf, image, length) != 0 || get(fd, buf, 1) != 0);
+    leave(fd < 0 || !has_padded_head(fd, image, beginning) ||
+          get(fd, buf, rest) < rest ||
+          memcmp(buf, image + beginning, rest) != 0 || get(fd, buf, 1) != 0);
 }
 
 /* The same in one go, as libvirt 9.0 does it. */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The scratch domain that finds out whether QEMU can open a VM's network disks.
- * It is built from nothing, so that no other fault of the VM makes it fail.
+ * Scratch domains that are built from nothing, so that no fault of a VM makes
+ * them fail.  The probe finds out whether QEMU can open a VM's network disks.
  *
- * Invariant: it names no file, and QEMU interprets no image, so that no header
- * can lead it to one.
+ * Invariant: the probe names no file, and QEMU interprets no image, so that no
+ * header can lead it to one.
  */
 #include "config.h"
 #include "base/uuid-text.h"
@@ -15,7 +15,28 @@
     "<domain type='qemu'><name>%s</name><uuid>%s</uuid>"                       \
     "<memory unit='MiB'>128</memory><os><type>hvm</type></os><devices>"        \
     "<controller type='usb' model='none'/><memballoon model='none'/>"          \
-    "</devices></domain>"
+    "%s</devices></domain>"
+
+static char *
+minimal_domain(qm_scratch_kind kind, const char *devices)
+{
+    uint8_t uuid[QM_UUID_LEN];
+
+    qm__scratch_uuid(kind, uuid);
+    return g_strdup_printf(DOMAIN, qm__scratch_name(kind), QM_UUID_TEXT(uuid),
+                           devices);
+}
+
+char *
+qm__scratch_for_migration(const char *disk)
+{
+    g_autofree char *device = g_markup_printf_escaped(
+        "<disk type='file'><driver type='raw'/><source file='%s'/>"
+        "<target dev='vda' bus='virtio'/></disk>",
+        disk);
+
+    return minimal_domain(QM_SCRATCH_MIGRATION, device);
+}
 
 static void
 copy_host_settings(xmlNode *to, const xmlNode *from)
@@ -62,15 +83,11 @@ qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
 {
     g_autoptr(xmlDoc) vm = NULL;
     g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *empty = NULL;
-    uint8_t uuid[QM_UUID_LEN];
+    g_autofree char *empty = minimal_domain(QM_SCRATCH_PROBE, "");
     g_autoptr(GPtrArray) disks = g_ptr_array_new();
     qm_scratch probe = {.xml = &(struct qm_scratch_xml){.disks = disks}};
     xmlNode *root;
 
-    qm__scratch_uuid(QM_SCRATCH_PROBE, uuid);
-    empty = g_strdup_printf(DOMAIN, qm__scratch_name(QM_SCRATCH_PROBE),
-                            QM_UUID_TEXT(uuid));
     if (!qm__walk_parse(xml, "the domain's XML", &vm, error) ||
         !qm__walk_parse(empty, "the probe's XML", &doc, error))
         return false;

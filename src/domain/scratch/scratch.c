@@ -33,6 +33,7 @@ qm__scratch_name(qm_scratch_kind kind)
         [QM_SCRATCH_VALIDATION] = "quickmig-validation",
         [QM_SCRATCH_PROBE] = "quickmig-probe",
         [QM_SCRATCH_RESTORE] = "quickmig-restore-test",
+        [QM_SCRATCH_MIGRATION] = "quickmig-migration-test",
     };
 
     return names[kind];

@@ -15,6 +15,7 @@ typedef enum {
     QM_SCRATCH_VALIDATION, /* defined for a moment, never started */
     QM_SCRATCH_PROBE,      /* transient and paused; only network disks */
     QM_SCRATCH_RESTORE,    /* transient; boots copies of the disks */
+    QM_SCRATCH_MIGRATION,  /* transient; no guest; saved and restored */
 } qm_scratch_kind;
 
 /* A host has one domain of each kind at most. */
@@ -87,6 +88,9 @@ bool qm__scratch_for_validation(const char *xml, char **ret, GError **error);
  * the network disks @layers (qm_disk) as raw data, read-only.  CORRUPT. */
 bool qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
                            GError **error);
+
+/* A minimal domain with the raw image @disk.  The caller frees. */
+char *qm__scratch_for_migration(const char *disk);
 
 /* --- scratch-disks.c ----------------------------------------------------- */
 

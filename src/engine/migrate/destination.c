@@ -22,13 +22,13 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/access/file/nfs-unblock.h"
 #include "engine/firmware/firmware.h"
-#include "virt/vm-load.h"
 #include "hints/pace.h"
 #include "image/stream.h"
 #include "engine/state/worker.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/give-way.h"
+#include "engine/migrate/vault/incoming.h"
 #include "transport.h"
 
 #define LOCK_AT_MOST   (5 * QM_S)
@@ -51,6 +51,7 @@ typedef struct {
     const qm_message *offer;
     qm_image_reader *reader; /* while it reads */
     qm_load *load;
+    qm_incoming incoming;
     int64_t next_look;
 } receiver;
 
@@ -127,18 +128,17 @@ read_ahead(const receiver *r)
         qm__urgent_end();
 }
 
-/* The source sends no memory before it has heard that QEMU reads.  If libvirt
- * compresses the stream, the reader is a program that it starts earlier. */
+/* The source sends no memory while QEMU is starting. */
 static void
-report_qemu(const receiver *r)
+report_qemu(receiver *r)
 {
     qm_engine *e = r->e;
     qm_job *job = qm__hints_job(e->hints);
+    qm_qemu_stage stage = qm__incoming_poll(&r->incoming, e->vm, r->load->fifo);
 
-    if (job->qemu == QM_QEMU_LOADING || !qm__fifo_is_read(r->load->fifo) ||
-        qm__vm_lacks_process(e->vm))
+    if (job->qemu == stage)
         return;
-    job->qemu = QM_QEMU_LOADING;
+    job->qemu = stage;
     qm__hints_tell(e->hints);
 }
 

@@ -360,6 +360,9 @@ qm__mover_poll(qm_mover *v, GError **error)
                                   .total_us = qm__now() - v->began};
     if (m != NULL)
         v->result->last = *m;
+    if (moved && m != NULL && m->source.qemu == QM_QEMU_STARVED)
+        qm__op_warn(v->ctx, "%s: " QM_NO_OVERLAP ", so the downtime was longer",
+                    v->job.name, v->job.target_name);
     return moved || fail_unmoved(v, at.node, error);
 }
 

@@ -180,6 +180,8 @@ class Libvirt:
     # --- running ---
 
     def virDomainCreateXML(self, call, xml, flags):
+        if "<name>quickmig-migration-test<" in xml:
+            raise CallError(ERR_UNSUPPORTED, "only VMs are simulated")
         qemu = q.Qemu(self, q.parse(xml))
         yield from qemu.launch()
         qemu.state = q.PAUSED

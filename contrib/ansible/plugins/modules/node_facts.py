@@ -25,8 +25,9 @@ author: the quickmig authors
 
 STATE = Path("/var/lib/quickmig-ansible")
 COROSYNC_CONF = Path("/etc/corosync/corosync.conf")
-# quickmigd's paused scratch domains have no guest.
-SCRATCH_DOMAINS = ("quickmig-probe", "quickmig-rehearsal")
+# quickmigd's scratch domains have no guest.
+SCRATCH_DOMAINS = ("quickmig-migration-test", "quickmig-probe",
+                   "quickmig-rehearsal")
 
 
 def read(path: Path | str) -> bytes:

@@ -9,6 +9,9 @@
  * That is impossible if the copy needs a paused guest, or if all of it fits
  * into libvirt's 2 MiB of buffers.  Then the first save only supplies the head,
  * and a second one the memory.
+ *
+ * If libvirt there wants more than the head, the copy goes ahead.  Either QEMU
+ * starts on the way, or the guest stays paused until it has.
  */
 #include "config.h"
 #include <fcntl.h>
@@ -172,24 +175,48 @@ wait_a_moment(qm_save *s, GError **error)
     return keep_running(s, error) && s->keep_going(s->opaque, error);
 }
 
-static bool
-await_qemu(qm_save *s, GError **error)
+bool
+qm__save_may_await_qemu(const qm_save *s, GError **error)
+{
+    return !qm__passed(s->start_by) ||
+           qm__transport_not_ready(s->e, "its QEMU has not started in time",
+                                   error);
+}
+
+bool
+qm__save_check_overlap(qm_save *s, bool ending, GError **error)
 {
     qm_engine *e = s->e;
-    /* The last quarter is for the copy. */
-    int64_t until = s->deadline - qm__remaining(s->deadline) / 4;
+    qm_qemu_stage stage = destination_stage(e);
+    g_autofree char *why = NULL;
+    qm_job *job;
 
-    while (destination_stage(e) == QM_QEMU_STARTING) {
-        if (qm__passed(until))
-            return qm__transport_not_ready(
-                e, "its QEMU has not started in time", error);
-        if (!wait_a_moment(s, error))
-            return false;
+    if (stage == QM_QEMU_UNREPORTED || s->primed)
+        return true;
+    job = qm__hints_job(e->hints);
+    if (stage == QM_QEMU_LOADING) {
+        qm__engine_report(e, "target", "QEMU has started on %s",
+                          job->target_name);
+        s->primed = true;
     }
-    qm__engine_report(e, "target", "QEMU has started on %s",
-                      qm__hints_job(e->hints)->target_name);
-    s->primed = true;
+    if (stage != QM_QEMU_STARVED || !ending || job->qemu == QM_QEMU_STARVED)
+        return true;
+    why = g_strdup_printf(QM_NO_OVERLAP, job->target_name);
+    if (!qm__transport_may_pause(e, why, error))
+        return false;
+    job->qemu = QM_QEMU_STARVED;
+    qm__engine_report(e, "warning", "%s, so the downtime is longer", why);
     return true;
+}
+
+static bool
+await_qemu(qm_save *s, bool live, GError **error)
+{
+    while (destination_stage(s->e) == QM_QEMU_STARTING)
+        if (!qm__save_may_await_qemu(s, error) || !wait_a_moment(s, error))
+            return false;
+    return qm__save_check_overlap(
+        s, !live || s->job == NULL || qm__save_is_small(s), error);
 }
 
 /* A small pre-copy would end, and pause the guest, before Pacemaker asks.
@@ -227,6 +254,8 @@ qm__save_start(qm_save *s, GError **error)
     g_autoptr(GByteArray) head = NULL;
 
     s->touched = UINT64_MAX;
+    /* The last quarter is for the copy. */
+    s->start_by = s->deadline - qm__remaining(s->deadline) / 4;
     if (destination_stage(e) != QM_QEMU_STARTING ||
         !is_in_state(s, QM_VM_RUNNING))
         return begin(s, live, error);
@@ -237,7 +266,7 @@ qm__save_start(qm_save *s, GError **error)
         return false;
     if (e->dom->memory <= MEASURE_MAX)
         s->touched = qm__vm_touched_memory(e->vm);
-    if (!await_qemu(s, error) || !await_pacemaker(s, error) ||
+    if (!await_qemu(s, live, error) || !await_pacemaker(s, error) ||
         (!live && s->job != NULL && !drop_save(s, error)))
         return false;
     s->second = s->job == NULL;

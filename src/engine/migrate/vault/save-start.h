@@ -20,12 +20,18 @@ typedef struct {
     GByteArray *head; /* read from fifo, and still to be written */
     bool primed;      /* the destination's QEMU is waiting for the memory */
     bool second;      /* the head came from an earlier save */
+    int64_t start_by; /* for the destination's QEMU */
     uint64_t touched; /* bytes of memory in use; UINT64_MAX: unknown */
 } qm_save;
 
 /* Afterwards the rest of the stream comes from @s->fifo.  Pauses the guest if
  * the copy is QM_COPY_PAUSED. */
 bool qm__save_start(qm_save *s, GError **error);
+/* CANCELLED: the destination's QEMU has had its time to start. */
+bool qm__save_may_await_qemu(const qm_save *s, GError **error);
+/* Notes that it has started.  If it has not, and the copy is @ending: warns, or
+ * fails with CANCELLED if on_downtime_exceeded says so. */
+bool qm__save_check_overlap(qm_save *s, bool ending, GError **error);
 /* Is the guest's memory so small that its copy cannot be held halfway? */
 bool qm__save_is_small(const qm_save *s);
 /* Has QEMU paused the guest for the end of the copy? */

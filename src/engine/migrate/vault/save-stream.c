@@ -178,6 +178,28 @@ delay_of_follower(const watch *w)
     return MAX(age, w->stuck != 0 ? qm__now() - w->stuck : 0);
 }
 
+/* libvirt there has had what it wanted, and reads no more until QEMU does. */
+static bool
+is_follower_starting(const watch *w)
+{
+    int64_t age;
+    const qm_job *target = qm__transport_follower(w->e, &age);
+
+    return target != NULL && target->qemu == QM_QEMU_STARVED &&
+           age <= qm__transport_patience(w->e);
+}
+
+/* Nothing but the guest's pause is left to wait for. */
+static bool
+is_ending(const watch *w)
+{
+    const qm_job *target = follower(w);
+
+    return w->e->paused_at != 0 || w->suspending ||
+           (target != NULL && w->pace.next_mark == 0 &&
+            qm__pace_has_come(&w->pace, target->bytes));
+}
+
 /* Nobody suspends the guest for a target that is late.  If QEMU already has,
  * waiting would only prolong the pause. */
 static bool
@@ -192,9 +214,12 @@ check_follower(watch *w, GError **error)
         if (late && qm__passed(w->next_look) && qm__save_has_paused(w->save))
             w->suspending = true;
     }
-    return delay <= qm__transport_patience(e) ||
-           qm__transport_not_ready(e, "it has stopped loading the memory",
-                                   error);
+    if (delay <= qm__transport_patience(e))
+        return qm__save_check_overlap(w->save, is_ending(w), error);
+    return is_follower_starting(w)
+               ? qm__save_may_await_qemu(w->save, error)
+               : qm__transport_not_ready(e, "it has stopped loading the memory",
+                                         error);
 }
 
 /* A target that follows waits for each step of ours when the guest is paused.
@@ -466,7 +491,7 @@ run_stream(qm_engine *e, watch *w, int64_t deadline, GError **error)
 {
     int64_t ended;
 
-    if (!stream_out(w, error))
+    if (!stream_out(w, error) || !qm__save_check_overlap(w->save, true, error))
         return false;
     QM_CRASH_POINT("stream-ended");
     ended = qm__now();

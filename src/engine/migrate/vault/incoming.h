@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_INCOMING_H
+#define QM_INCOMING_H
+
+/* Has the QEMU of a restore started from the head of the stream? */
+#include "hints/job.h"
+#include "image/stream.h"
+#include "virt/vm.h"
+
+/* Zeroed. */
+typedef struct {
+    int64_t read_at; /* when libvirt had read the head; 0: not yet */
+    int64_t next_poll;
+    qm_qemu_stage stage;
+} qm_incoming;
+
+/* Call it again and again.  STARTING, then perhaps STARVED, then LOADING. */
+qm_qemu_stage
+qm__incoming_poll(qm_incoming *in, qm_vm *vm, const qm_fifo *fifo);
+
+#endif
