@@ -12,6 +12,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/fail.h"
+#include "base/xml-query.h"
 #include "domain/objects.h"
 #include "admit.h"
 
@@ -26,6 +27,20 @@ note_says(const char *dir, const char *file, const char *pid,
 
     return g_file_get_contents(path, &text, NULL, NULL) &&
            strstr(text, pid) != NULL && qm__status_is_of(text, pid, uuid);
+}
+
+/* A libvirt that has changed the format must not keep every guest off its
+ * disks. */
+static bool
+is_unknown_format(const char *dir, const char *file)
+{
+    g_autofree char *path = g_build_filename(dir, file, NULL);
+    g_autofree char *text = NULL, *uuid = NULL;
+
+    if (!g_file_get_contents(path, &text, NULL, NULL))
+        return false;
+    uuid = qm__xml_query(text, "/*[@pid]/domain/uuid");
+    return uuid == NULL;
 }
 
 bool
@@ -50,6 +65,10 @@ admit_is_guest(const char *dir, const char *name, const uint8_t *uuid,
         if (g_str_has_suffix(file, SUFFIX) &&
             note_says(dir, file, number, uuid))
             return true;
+    if (strchr(usual, '/') == NULL && is_unknown_format(dir, usual))
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "libvirt's status file %s has an unknown format",
+                        usual);
     return qm__fail(
         error, QM_ERROR_REFUSED,
         "process %d is not the QEMU that libvirt has started for this "

@@ -7,6 +7,7 @@
  * then change nothing.  cluster/counts checks that.
  */
 #include "config.h"
+#include <string.h>
 #include "attribute-batch.h"
 #include "change.h"
 #include "cluster-attributes.h"
@@ -38,6 +39,18 @@ set_pairs(unsigned node, const char *pairs, int64_t deadline, GError **error)
                             error);
 }
 
+/* The attribute manager alone writes the boot.  Under other IDs than its own, a
+ * second value would stay beside each attribute. */
+static bool
+has_known_ids(const qm_cib *cib, const char *node, unsigned id)
+{
+    g_autofree char *expected =
+        g_strdup_printf("\"status-%u-" QM_ATTRIBUTE_BOOT "\"", id);
+
+    return qm__cib_transient(cib, node, QM_ATTRIBUTE_BOOT) == NULL ||
+           strstr(cib->text, expected) != NULL;
+}
+
 bool
 qm__attributes_write_ahead(const qm_cib *cib, const char *node,
                            GHashTable *values, int64_t deadline, GError **error)
@@ -49,7 +62,7 @@ qm__attributes_write_ahead(const qm_cib *cib, const char *node,
     gpointer name, value;
     GHashTableIter i;
 
-    if (n == NULL || n->id == 0)
+    if (n == NULL || n->id == 0 || !has_known_ids(cib, node, n->id))
         return true;
     g_hash_table_iter_init(&i, values);
     while (g_hash_table_iter_next(&i, &name, &value))

@@ -38,7 +38,6 @@
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
 
-#define ATTRIBUTE_BOOT     "quickmig-boot"
 #define ATTRIBUTE_RELEASED "quickmig-released-"
 #define ATTRIBUTE_MODE     "quickmig-mode-"
 #define ATTRIBUTE_SECRET   "quickmig-secret-"
@@ -101,9 +100,9 @@ qm__attribute_value(const char *xml, char **ret_value)
 
 /* @ret_value NULL: not set, or empty.  @node NULL: this node, for an agent;
  * whom else attrd_updater means then depends on its release. */
-static bool
-query_transient(const char *name, const char *node, int64_t deadline,
-                char **ret_value, GError **error)
+bool
+qm__attribute_query(const char *name, const char *node, int64_t deadline,
+                    char **ret_value, GError **error)
 {
     const char *argv[] = {"attrd_updater",
                           "--output-as=xml",
@@ -176,7 +175,7 @@ qm__cluster_get_told(const char *name, int64_t deadline, GHashTable **ret_hosts,
 bool
 qm__attribute_boots(int64_t deadline, GHashTable **ret_boots, GError **error)
 {
-    return qm__cluster_get_told(ATTRIBUTE_BOOT, deadline, ret_boots, error);
+    return qm__cluster_get_told(QM_ATTRIBUTE_BOOT, deadline, ret_boots, error);
 }
 
 static char *
@@ -219,7 +218,7 @@ qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
 {
     g_autofree char *value = NULL;
 
-    if (!query_transient(ATTRIBUTE_BOOT, node, deadline, &value, error))
+    if (!qm__attribute_query(QM_ATTRIBUTE_BOOT, node, deadline, &value, error))
         return false;
     *ret_known =
         value != NULL && qm__boot_value_parse(value, ret_boot, ret_time_us);
@@ -232,7 +231,7 @@ qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
 {
     const qm_node *self = qm__cluster_self(c);
     g_autofree char *value = boot_value(self->boot, g_get_real_time());
-    const char *argv[] = {"attrd_updater", "--name", ATTRIBUTE_BOOT,
+    const char *argv[] = {"attrd_updater", "--name", QM_ATTRIBUTE_BOOT,
                           "--update",      value,    NULL};
     uint8_t boot[QM_UUID_LEN];
     int64_t time_us;
@@ -417,7 +416,7 @@ qm__cluster_get_mode(const char *resource, int64_t deadline, char **ret_mode,
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_MODE, resource, NULL);
 
-    return query_transient(name, NULL, deadline, ret_mode, error);
+    return qm__attribute_query(name, NULL, deadline, ret_mode, error);
 }
 
 /* --- failures --- */
@@ -464,7 +463,7 @@ qm__cluster_get_secret(const char *secret, const char *node, int64_t deadline,
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_SECRET, secret, NULL);
 
-    return query_transient(name, node, deadline, ret_mark, error);
+    return qm__attribute_query(name, node, deadline, ret_mark, error);
 }
 
 /* --- shutdown --- */
@@ -475,8 +474,8 @@ qm__cluster_shutting_down(qm_cluster *c, int64_t deadline,
 {
     g_autofree char *value = NULL;
 
-    if (!query_transient(ATTRIBUTE_SHUTDOWN, qm__cluster_self(c)->name,
-                         deadline, &value, error))
+    if (!qm__attribute_query(ATTRIBUTE_SHUTDOWN, qm__cluster_self(c)->name,
+                             deadline, &value, error))
         return false;
     *ret_shutting_down = value != NULL && strcmp(value, "0") != 0;
     return true;

@@ -27,21 +27,12 @@ static bool
 get(const char *name, const char *node, int64_t deadline, int *ret,
     GError **error)
 {
-    const char *argv[] = {"attrd_updater",
-                          "--output-as=xml",
-                          "--query",
-                          "--name",
-                          name,
-                          "--node",
-                          node,
-                          NULL};
-    g_autofree char *out = NULL, *value = NULL;
+    g_autofree char *value = NULL;
     gint64 number = 0;
-    int code;
 
-    if (!qm__tool_run(argv, NULL, deadline, &code, &out, NULL, error))
+    if (!qm__attribute_query(name, node, deadline, &value, error))
         return false;
-    if (code == 0 && qm__attribute_value(out, &value) &&
+    if (value != NULL &&
         !g_ascii_string_to_signed(value, 10, G_MININT, G_MAXINT, &number, NULL))
         return qm__fail(error, QM_ERROR_INVALID, "%s is %s", name, value);
     *ret = (int) number;

@@ -65,6 +65,10 @@ bool qm__cluster_member_until(qm_cluster *c, uint32_t node_id, int64_t deadline,
 bool qm__noted_ends(const char *boot_value, int64_t fenced_us);
 
 /* cluster-attributes.c */
+#define QM_ATTRIBUTE_BOOT "quickmig-boot"
+/* A transient attribute of @node.  @ret_value NULL: it is not set. */
+bool qm__attribute_query(const char *name, const char *node, int64_t deadline,
+                         char **ret_value, GError **error);
 /* What every node that is up says of its boot: name to value, unref it. */
 bool
 qm__attribute_boots(int64_t deadline, GHashTable **ret_boots, GError **error);

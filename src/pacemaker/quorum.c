@@ -29,9 +29,6 @@ qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error)
     g_autoptr(GStrvBuilder) ids = g_strv_builder_new();
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
 
-    if (quorum == 0)
-        return qm__fail(error, QM_ERROR_CORRUPT,
-                        "corosync-quorumtool printed no votes");
     for (char **line = lines; *line != NULL; line++) {
         char *end;
         guint64 id = g_ascii_strtoull(*line, &end, 10);
@@ -44,6 +41,9 @@ qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error)
             g_strv_builder_add(ids, g_strchug(*line));
         lowest = false;
     }
+    if (quorum == 0 || total == 0 || lowest)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "corosync-quorumtool printed no votes");
     *ret_ids = g_strv_builder_end(ids);
     return true;
 }

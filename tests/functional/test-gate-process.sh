@@ -125,6 +125,8 @@ try 12345 "$SOCK" && fail "another process was let in while the VM runs"
 mv /run/libvirt/qemu/vm.xml /run/libvirt/qemu/renamed.xml
 sed -i "s/pid='[0-9]*'/pid='1'/" /run/libvirt/qemu/renamed.xml
 try 12345 "$SOCK" && fail "a process was taken for another one"
+echo "<domstatus process='1'/>" >/run/libvirt/qemu/vm.xml
+try 12345 "$SOCK" || fail "a new format of libvirt's keeps QEMU from its disk"
 rm -r /run/libvirt
 
 step "bad control requests"

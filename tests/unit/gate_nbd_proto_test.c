@@ -187,7 +187,7 @@ info_requests(void **state)
 static void
 handshake(void **state)
 {
-    uint8_t buf[256], option[NBD_OPTION_SIZE] = "IHAVEOPT\0\0\0\x07\0\0\1\2";
+    uint8_t buf[256], option[] = "IHAVEOPT\0\0\0\x07\0\0\1\2";
     nbd_option o;
     bool no_zeroes;
 

@@ -167,6 +167,9 @@ which_nodes_quorum_needs(void **state)
         assert_string_equal(all, cases[i].ids);
     }
     CHECK_FAILS(qm__quorum_parse("", &none, &err), QM_ERROR_CORRUPT);
+    CHECK_FAILS(
+        qm__quorum_parse(VOTES(3, 2, 2, "Quorate", "0x1 1 n1\n"), &none, &err),
+        QM_ERROR_CORRUPT);
 }
 
 int

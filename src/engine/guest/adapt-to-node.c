@@ -125,7 +125,8 @@ qm__engine_fitted_cause(const qm_engine *e, const char *why)
 static bool
 is_refused(const char *message)
 {
-    return strstr(message, "load of migration failed") != NULL &&
+    return (strstr(message, "load of migration failed") != NULL ||
+            strstr(message, "error while loading state") != NULL) &&
            strstr(message, "device 'cpu'") == NULL;
 }
 

@@ -39,7 +39,7 @@ qm__engine_resume_when_unlocked(qm_engine *e, GError **error)
     GError *why = NULL;
 
     while (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why)) {
-        if (strstr(why->message, "\" lock") == NULL || qm__passed(until))
+        if (strstr(why->message, " lock") == NULL || qm__passed(until))
             return qm__propagate(error, &why);
         g_clear_error(&why);
         if (e->precopy)

@@ -162,6 +162,18 @@ start_scratch(qm_vm *vm, int64_t deadline, GError **error)
 
 /* --- the test ------------------------------------------------------------ */
 
+/* Only so can a QEMU be noticed and ended when libvirt has lost it. */
+static bool
+find_process(GError **error)
+{
+    uint8_t uuid[QM_UUID_LEN];
+
+    qm__scratch_uuid(QM_SCRATCH_MIGRATION, uuid);
+    return qm__vm_started(uuid) != 0 ||
+           qm__fail(error, QM_ERROR_MISMATCH,
+                    "a domain's QEMU cannot be found by its command line");
+}
+
 /* Returns the state, and a reason in @why unless all is well. */
 static qm_rehearsal_state
 test(qm_vm *vm, GError **why)
@@ -174,7 +186,8 @@ test(qm_vm *vm, GError **why)
         return QM_REHEARSAL_FAILED;
     if (!start_scratch(vm, deadline, why))
         return QM_REHEARSAL_UNVERIFIED;
-    if (!qm__migration_try(vm, dir, deadline, &overlaps, why))
+    if (!find_process(why) ||
+        !qm__migration_try(vm, dir, deadline, &overlaps, why))
         return QM_REHEARSAL_FAILED;
     if (!overlaps)
         g_set_error(why, QM_ERROR, QM_ERROR_UNSUPPORTED, QM_NO_OVERLAP,

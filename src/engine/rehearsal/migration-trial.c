@@ -15,9 +15,10 @@
 #include "image/stream-head.h"
 #include "migration-test.h"
 
-#define STREAM_MAX (256u << 20) /* bytes; twice the domain's memory */
-#define PIECE      (64 * 1024)
-#define POLL_MS    10
+#define STREAM_MAX  (256u << 20) /* bytes; twice the domain's memory */
+#define PIECE       (64 * 1024)
+#define DOWNTIME_MS 300
+#define POLL_MS     10
 
 typedef struct {
     qm_vm *vm;
@@ -94,7 +95,8 @@ save(trial *t, GError **error)
 {
     uint8_t header[QM_SAVE_HEADER];
 
-    if (!qm__fifo_new(t->dir, QM_FIFO_SAVE, &t->fifo, error) ||
+    if (!qm__vm_set_downtime(t->vm, DOWNTIME_MS, t->deadline, error) ||
+        !qm__fifo_new(t->dir, QM_FIFO_SAVE, &t->fifo, error) ||
         !qm__vm_save_begin(t->vm, qm__fifo_path(t->fifo), true, &t->job,
                            error) ||
         !qm__fifo_take(t->fifo, qm__vm_job_fd(t->job), t->deadline, header,

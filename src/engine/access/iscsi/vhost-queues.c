@@ -46,7 +46,7 @@ all_know(qm_engine *e, char **ret_why)
     g_hash_table_iter_init(&i, told);
     while (g_hash_table_iter_next(&i, NULL, &text))
         n += qm__facts_have(text, QM_FEATURE_VHOST);
-    if (n >= nodes->len)
+    if (n >= MAX(nodes->len, 1))
         return true;
     *ret_why =
         g_strdup_printf("%u of %u nodes do not report vhost-user support: is "
