@@ -86,6 +86,7 @@ dist_internals_DATA = \
 	doc/internals/protocol.md \
 	doc/internals/reconciler.md \
 	doc/internals/simulated-cluster.md \
+	doc/internals/undocumented.md \
 	$(NULL)
 
 decisionsdir = $(docdir)/internals/decisions

@@ -7,6 +7,7 @@
 #include "config.h"
 #include "unit.h"
 #include <string.h>
+#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib.h"
 #include "models.h"
@@ -156,21 +157,39 @@ resources_on(const char *node, const char *attribute)
     return list;
 }
 
+/* Pacemaker 3.0.3 ignores a set or a rule that belongs to another resource. */
+static bool
+pacemaker_follows_references(void)
+{
+    g_autofree char *cib = g_strdup_printf(cib_format, "x"), *out = NULL;
+    const char *argv[] = {
+        "sh", "-c",
+        "f=$(mktemp) && cat >$f && CIB_file=$f crm_resource --resource "
+        "set-referred --get-parameter image_secret; rm $f",
+        NULL};
+    int code;
+
+    CHECK_OK(qm__spawn_fed(argv, cib, qm__deadline_in(20 * QM_S), &code, &out,
+                           NULL, &err));
+    return strstr(out, SECRET) != NULL;
+}
+
 static void
 inherited_parameters_count(void **state)
 {
-    static const struct {
+    const bool follows = pacemaker_follows_references();
+    const struct {
         const char *id, *vault, *hypervisor, *secret, *mode;
     } expected[] = {
         {"plain", "/v/a&b", NULL, NULL, NULL},
         {"grouped", "/v/grouped", NULL, SECRET, NULL},
         {"cloned", "/v/cloned", NULL, SECRET, NULL},
         {"templated", NULL, "qemu:///session", SECRET, NULL},
-        {"set-referred", NULL, NULL, SECRET, NULL},
+        {"set-referred", NULL, NULL, follows ? SECRET : NULL, NULL},
         {"pair-referred", NULL, NULL, SECRET, NULL},
         {"ruled", NULL, NULL, SECRET, "live"},
         {"rule-referred", NULL, NULL, NULL, "quick"},
-        {"rule-referred-too", NULL, NULL, NULL, "live"},
+        {"rule-referred-too", NULL, NULL, NULL, follows ? "live" : NULL},
     };
     g_autoptr(GPtrArray) list = resources_on("n1", "x");
 

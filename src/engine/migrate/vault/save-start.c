@@ -184,7 +184,7 @@ qm__save_may_await_qemu(const qm_save *s, GError **error)
 }
 
 bool
-qm__save_check_overlap(qm_save *s, bool ending, GError **error)
+qm__save_check_overlap(qm_save *s, bool last, GError **error)
 {
     qm_engine *e = s->e;
     qm_qemu_stage stage = destination_stage(e);
@@ -198,14 +198,16 @@ qm__save_check_overlap(qm_save *s, bool ending, GError **error)
         qm__engine_report(e, "target", "QEMU has started on %s",
                           job->target_name);
         s->primed = true;
+        if (e->paused_at == 0)
+            job->qemu = QM_QEMU_UNREPORTED; /* in time, after all */
     }
-    if (stage != QM_QEMU_STARVED || !ending || job->qemu == QM_QEMU_STARVED)
+    if (stage != QM_QEMU_STARVED || !last || job->qemu == QM_QEMU_STARVED)
         return true;
     why = g_strdup_printf(QM_NO_OVERLAP, job->target_name);
     if (!qm__transport_may_pause(e, why, error))
         return false;
     job->qemu = QM_QEMU_STARVED;
-    qm__engine_report(e, "warning", "%s, so the downtime is longer", why);
+    qm__engine_report(e, "warning", "%s, so the downtime may be longer", why);
     return true;
 }
 

@@ -29,9 +29,9 @@ typedef struct {
 bool qm__save_start(qm_save *s, GError **error);
 /* CANCELLED: the destination's QEMU has had its time to start. */
 bool qm__save_may_await_qemu(const qm_save *s, GError **error);
-/* Notes that it has started.  If it has not, and the copy is @ending: warns, or
+/* Notes that it has started.  If it has not, at its @last chance: warns, or
  * fails with CANCELLED if on_downtime_exceeded says so. */
-bool qm__save_check_overlap(qm_save *s, bool ending, GError **error);
+bool qm__save_check_overlap(qm_save *s, bool last, GError **error);
 /* Is the guest's memory so small that its copy cannot be held halfway? */
 bool qm__save_is_small(const qm_save *s);
 /* Has QEMU paused the guest for the end of the copy? */

@@ -32,6 +32,7 @@
 #define ALLOWANCE_MIN (UINT64_C(8) << 20)  /* what is always there before */
 #define FLUSH_EVERY   (UINT64_C(32) << 20) /* bytes, while the guest runs */
 #define FOLLOWER_LATE (2 * QM_S)           /* silent, or without progress */
+#define BUFFERED_MAX  (UINT64_C(16) << 20) /* bytes, ahead of its QEMU */
 #define SMALL_SPEED                                                            \
     (UINT64_C(1) << 20) /* bytes/s at least, of a small guest                  \
                          */
@@ -189,15 +190,16 @@ is_follower_starting(const watch *w)
            age <= qm__transport_patience(w->e);
 }
 
-/* Nothing but the guest's pause is left to wait for. */
+/* There is nothing more to send that could make libvirt there start QEMU. */
 static bool
-is_ending(const watch *w)
+has_had_enough(const watch *w)
 {
     const qm_job *target = follower(w);
 
     return w->e->paused_at != 0 || w->suspending ||
-           (target != NULL && w->pace.next_mark == 0 &&
-            qm__pace_has_come(&w->pace, target->bytes));
+           (target != NULL && (target->bytes >= BUFFERED_MAX ||
+                               (w->pace.next_mark == 0 &&
+                                qm__pace_has_come(&w->pace, target->bytes))));
 }
 
 /* Nobody suspends the guest for a target that is late.  If QEMU already has,
@@ -215,7 +217,7 @@ check_follower(watch *w, GError **error)
             w->suspending = true;
     }
     if (delay <= qm__transport_patience(e))
-        return qm__save_check_overlap(w->save, is_ending(w), error);
+        return qm__save_check_overlap(w->save, has_had_enough(w), error);
     return is_follower_starting(w)
                ? qm__save_may_await_qemu(w->save, error)
                : qm__transport_not_ready(e, "it has stopped loading the memory",
