@@ -10,8 +10,7 @@ cib=$(mktemp)
 trap 'rm -f "$cib"' EXIT
 
 pcs cluster cib "$cib"
-pcs -f "$cib" property set stonith-enabled=true load-threshold=1000% \
-    migration-limit=2
+pcs -f "$cib" property set load-threshold=1000% migration-limit=2
 pcs -f "$cib" resource defaults update resource-stickiness=200
 
 pcs -f "$cib" resource create web ocf:quickmig:VirtualMachine \

@@ -45,9 +45,12 @@ PYTHON
 }
 
 guest_disk() {
+    local again=reconnect-ms=1000 # since QEMU 9.2
     case $1 in
     vhost)
-        DISK_ARGS=(-chardev "socket,id=c,path=$VHOST,reconnect=1"
+        printf '%s\n' 9.2 "$(qemu-system-x86_64 --version | awk 'NR == 1 { print $4 }')" |
+            sort -CV || again=reconnect=1
+        DISK_ARGS=(-chardev "socket,id=c,path=$VHOST,$again"
             -device "vhost-user-blk-pci,chardev=c,num-queues=${QUEUES:-2}") ;;
     nbd)
         DISK_ARGS=(-blockdev "driver=nbd,node-name=d,server.type=unix,server.path=$SOCK,cache.direct=on"

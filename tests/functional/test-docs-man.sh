@@ -23,9 +23,9 @@ for tool in man col; do
     }
 done
 
-# page FILE: as text.
+# page FILE: as text, with the indent that groff had before 1.24.
 page() {
-    man -l --no-hyphenation -P cat "$1" 2>/dev/null | col -bx
+    MANROFFOPT=-rBP=7n man -l --no-hyphenation -P cat "$1" 2>/dev/null | col -bx
 }
 
 # section NAME: of the text on standard input.

@@ -117,10 +117,12 @@ inside() {
 
 # As libvirt has them made.
 start_vm() { # LIBVIRT'S-DAEMON
+    # In a file, because newer releases of systemd-run expand dollar signs.
+    echo "echo \$\$ >$dir/guest.pid; exec sleep infinity" >"$dir/guest"
     inside systemd-run --quiet --scope --slice=machine.slice \
         --unit='machine-qemu\x2d1\x2dvm1' --property=After="$1.service" \
         --property=Before=virt-guest-shutdown.target \
-        sh -c "echo \$\$ >$dir/guest.pid; exec sleep infinity" 2>/dev/null &
+        sh "$dir/guest" 2>/dev/null &
     disown
     wait_until 10 test -s "$dir/guest.pid" || fail "no VM: $(
         tail -n 20 "$dir/systemd.log")"
