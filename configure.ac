@@ -43,6 +43,8 @@ AC_ARG_WITH([bashcompletiondir],
   [], [with_bashcompletiondir='${datadir}/bash-completion/completions'])
 
 # --- libraries -------------------------------------------------------------
+AC_CHECK_FUNC([close_range], [],
+  [AC_MSG_ERROR([close_range() is missing: glibc 2.34 or later is required])])
 PKG_CHECK_MODULES([GLIB], [glib-2.0 >= 2.68 gio-2.0 gio-unix-2.0])
 AC_SEARCH_LIBS([log], [m])
 PKG_CHECK_MODULES([JSON_GLIB], [json-glib-1.0])

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 #
-# For Fedora, RHEL 9 and 10 and their rebuilds, SLES and openSUSE:
+# For Fedora, RHEL 9 and 10 and their rebuilds, SLES 16 and openSUSE:
 #   git archive --prefix=quickmig-0.4.0/ -o quickmig-0.4.0.tar.gz HEAD
 #   rpmbuild -ba --define "_sourcedir $PWD" contrib/quickmig.spec
 # RHEL has no libiscsi: there it is built in, from its own release.
@@ -25,28 +25,29 @@ Source1:        https://github.com/sahlberg/libiscsi/archive/%{libiscsi}/libiscs
 Provides:       bundled(libiscsi) = %{libiscsi}
 %endif
 
-BuildRequires:  autoconf
-BuildRequires:  automake
+BuildRequires:  autoconf >= 2.69
+BuildRequires:  automake >= 1.16
 BuildRequires:  gcc
+BuildRequires:  glibc-devel >= 2.34
 BuildRequires:  librados-devel
 BuildRequires:  librbd-devel
 BuildRequires:  libtool
 BuildRequires:  make
-BuildRequires:  pkgconfig(cmocka)
+BuildRequires:  pkgconfig(cmocka) >= 1.1
 BuildRequires:  pkgconfig(glib-2.0) >= 2.68
 BuildRequires:  pkgconfig(json-glib-1.0)
 BuildRequires:  pkgconfig(libcap-ng)
 BuildRequires:  pkgconfig(libcmap)
 BuildRequires:  pkgconfig(libcpg)
-BuildRequires:  pkgconfig(libcrypto)
+BuildRequires:  pkgconfig(libcrypto) >= 3.0
 %if %{without bundled_libiscsi}
-BuildRequires:  pkgconfig(libiscsi)
+BuildRequires:  pkgconfig(libiscsi) >= 1.19
 %endif
 BuildRequires:  pkgconfig(liblz4)
 BuildRequires:  pkgconfig(libquorum)
-BuildRequires:  pkgconfig(libseccomp)
+BuildRequires:  pkgconfig(libseccomp) >= 2.5
 BuildRequires:  pkgconfig(libtirpc)
-BuildRequires:  pkgconfig(libvirt)
+BuildRequires:  pkgconfig(libvirt) >= 8.2
 BuildRequires:  pkgconfig(libxml-2.0)
 BuildRequires:  pkgconfig(pacemaker)
 BuildRequires:  pkgconfig(uuid)

@@ -25,5 +25,21 @@ for system in "rhel 9" "rhel 10" "fedora 42" "suse_version 1600"; do
     done
 done
 
+# "NAME VERSION" of each minimum, as configure.ac has it.
+minimums() {
+    sed -nE 's/^AC_PREREQ\(\[([0-9.]+).*/autoconf \1/p
+        s/^AM_INIT_AUTOMAKE\(\[([0-9.]+).*/automake \1/p
+        s/.*(glibc) ([0-9.]+) or later.*/\1-devel \2/p
+        s/^PKG_CHECK_MODULES.*\[([^] ]+) >= ([0-9.]+).*/pkgconfig(\1) \2/p' "$QM_SRC/configure.ac"
+}
+
+minimums | grep -q ^glibc || fail "configure does not check glibc"
+rpmspec --query --buildrequires --define "suse_version 1600" "$QM_SRC/contrib/quickmig.spec" \
+    >"$TMPDIR/required"
+while read -r package version; do
+    grep -qFx "$package >= $version" "$TMPDIR/required" ||
+        fail "the spec does not require $package $version"
+done < <(minimums)
+
 is_false grep -E '^(ProtectHome|ProtectSystem|PrivateTmp|PrivateDevices)=' \
     "$QM_SRC/src/node/quickmigd.service.in" || fail "the unit hides files that the agent sees"
