@@ -28,9 +28,13 @@
 #
 # QM_PACKAGES names a directory with packages that are already built.
 #
+# A test that sets HOST_SELINUX=1 first gets a host with SELinux, permissive, instead
+# of AppArmor.
+#
 # pair.sh has two of them.
 
 HOST_CACHE=${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}/host${QM_RELEASE:+-$QM_RELEASE}
+HOST_CACHE+=${HOST_SELINUX:+-selinux}
 HOST_DIR=$TMPDIR # its logs
 HOST_PORT=2222
 HOST_NET='' # more of its first network, as -netdev user has it
@@ -47,8 +51,9 @@ HOST_SSH=(-q -i "$HOST_CACHE/key" -o StrictHostKeyChecking=no
 # host's own limits of Pacemaker and others do not run out sooner.
 # With random addresses, QEMU would translate the libraries again for each process.
 host_start() { # DISK [ARGUMENT...]
-    local disk=$1
+    local disk=$1 security='apparmor=1 security=apparmor'
     shift
+    [[ -z ${HOST_SELINUX:-} ]] || security='security=selinux enforcing=0'
     truncate -s 16M "$HOST_DIR/sbd.img"
     rm -f "$HOST_DIR/monitor"
     mkfifo -m 600 "$HOST_DIR/monitor"
@@ -58,7 +63,7 @@ host_start() { # DISK [ARGUMENT...]
         -rtc clock=vm -cpu Opteron_G3,+npt -smp 1 -m 2048 \
         -kernel "$HOST_CACHE/vmlinuz" -initrd "$HOST_CACHE/initrd" \
         -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off \
-            apparmor=1 security=apparmor net.ifnames=0 tsc=reliable clocksource=tsc \
+            $security net.ifnames=0 tsc=reliable clocksource=tsc \
             modprobe.blacklist=iTCO_wdt norandmaps init_on_alloc=0" \
         -drive "file=$disk,format=qcow2,if=virtio,cache=unsafe" \
         -drive "file=$HOST_DIR/sbd.img,format=raw,if=virtio" \
@@ -72,7 +77,7 @@ host_start() { # DISK [ARGUMENT...]
 
 host_build() {
     [[ ${QM_ISOLATED:-} != "$0" ]] || return 0
-    "$QM_SRC/tests/host/build" "$HOST_CACHE" || fail "no host"
+    "$QM_SRC/tests/host/build" ${HOST_SELINUX:+--selinux} "$HOST_CACHE" || fail "no host"
     # This fills npm's cache: the package is built where there is no network.
     [[ -n ${QM_PACKAGES:-} ]] || ! command -v npm >/dev/null ||
         "$QM_SRC/src/cockpit/build-page" "$HOST_CACHE/page" >&2 || fail "no Cockpit page"
