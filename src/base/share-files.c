@@ -8,12 +8,15 @@
 #include <quickmig/error.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+#include "fd.h"
 #include "fs-cache.h"
 #include "share.h"
 #include "timeouts.h"
 
 #define WAIT     (30 * QM_S)
 #define LOAD_MAX (16 * 1024 * 1024)
+#define ASK_MS   500
 
 static qm_share *
 share_of(const char *path)
@@ -124,6 +127,64 @@ qm__file_write(const char *path, const void *data, size_t length,
     if (fd >= 0) /* if this fails, the next write replaces it */
         (void) qm__share_unlinkat(s, AT_FDCWD, draft, 0);
     return false;
+}
+
+typedef struct {
+    struct stat like; /* st_mode 0: none */
+    char path[PATH_MAX];
+} flush_request;
+
+/* A file system without owners or modes refuses even a change to the same. */
+static bool
+make_alike(int fd, const struct stat *like)
+{
+    struct stat is;
+
+    return fstat(fd, &is) == 0 &&
+           (is.st_mode == like->st_mode ||
+            fchmod(fd, like->st_mode & ALLPERMS) == 0) &&
+           ((is.st_uid == like->st_uid && is.st_gid == like->st_gid) ||
+            fchown(fd, like->st_uid, like->st_gid) == 0);
+}
+
+static int64_t
+run_flush(const qm_io_call *call, void *data)
+{
+    const flush_request *r = data;
+    g_auto(qm_fd) fd = open(r->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+
+    if (fd < 0 || (r->like.st_mode != 0 && !make_alike(fd, &r->like)))
+        return -1;
+    return fsync(fd);
+}
+
+/* Not with the program sync: that of uutils flushes all file systems instead,
+ * and reports no error. */
+bool
+qm__file_flush(const char *path, const struct stat *like,
+               bool (*keep_waiting)(void *, GError **), void *opaque,
+               GError **error)
+{
+    const qm_io_call call = {.run = run_flush, .length = sizeof(flush_request)};
+    qm_io_helper *h = qm__io_helper_get();
+    int64_t result = -1;
+    bool waits = true;
+    int code = errno;
+
+    if (h != NULL) {
+        flush_request *r = qm__io_helper_data(h);
+
+        r->like = like != NULL ? *like : (struct stat){0};
+        g_strlcpy(r->path, path, sizeof r->path);
+        if (qm__io_helper_submit(h, &call))
+            while (waits && !qm__io_helper_wait(h, ASK_MS, &result))
+                waits = keep_waiting(opaque, error);
+        code = errno;
+        qm__io_helper_put(h, true);
+    }
+    return waits && (result == 0 ||
+                     qm__fail(error, QM_ERROR_IO, "cannot complete %s: %s",
+                              path, g_strerror(code)));
 }
 
 bool

@@ -24,6 +24,12 @@ qm__file_load(const char *path, char **ret, size_t *ret_length, GError **error);
 /* Atomic, durable and private. */
 bool qm__file_write(const char *path, const void *data, size_t length,
                     GError **error);
+/* Makes a file durable that another program has written, with the owner and
+ * mode of @like unless that is NULL.  It has no deadline, and instead asks
+ * @keep_waiting twice a second. */
+bool qm__file_flush(const char *path, const struct stat *like,
+                    bool (*keep_waiting)(void *, GError **), void *opaque,
+                    GError **error);
 /* Durable. */
 bool qm__file_rename(const char *from, const char *to, GError **error);
 /* A file, or a directory with all that is in it.  It need not exist. */

@@ -149,7 +149,8 @@ qm__cluster_get_told(const char *name, int64_t deadline, GHashTable **ret_hosts,
                      GError **error)
 {
     const char *argv[] = {"env",
-                          "--unset=OCF_RESKEY_CRM_meta_on_node",
+                          "-u",
+                          "OCF_RESKEY_CRM_meta_on_node",
                           "attrd_updater",
                           "--output-as=xml",
                           "--query",

@@ -426,6 +426,12 @@ TESTS += tests/unit/gate_states_test
 tests_unit_gate_states_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/src/gate
 tests_unit_gate_states_test_LDADD = src/gate/libqmgate.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/image_finish_test
+TESTS += tests/unit/image_finish_test
+tests_unit_image_finish_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+tests_unit_image_finish_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=fsync,--wrap=qm__session_poll
+
 check_PROGRAMS += tests/unit/share_test
 TESTS += tests/unit/share_test
 tests_unit_share_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

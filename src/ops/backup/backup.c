@@ -218,15 +218,15 @@ list_data(backup *b, qm_backup_point *p, GError **error)
         g_autofree char *path = qm__point_data(p, disk, p->number);
         struct stat st;
 
-        if (!qm__run_tool(s, "completing the backup",
-                          QM_ARGV("sync", path, config), NULL, error) ||
+        if (!qm__image_finish(s, path, NULL, error) ||
             (!b->images && !qm__stream_check(path, disk, error)) ||
             !qm__list_file(s, path, &p->label.data, error) ||
             !qm__file_stat(path, &st, error))
             return false;
         b->result->bytes += (uint64_t) st.st_blocks * 512;
     }
-    return qm__list_file(s, config, &p->label.other, error);
+    return qm__image_finish(s, config, NULL, error) &&
+           qm__list_file(s, config, &p->label.other, error);
 }
 
 static bool

@@ -160,25 +160,21 @@ qm__image_copy(qm_session *s, const qm_disk *from, const char *to,
                              error);
 }
 
+static bool
+keep_waiting(void *session, GError **error)
+{
+    return qm__session_poll(session, error);
+}
+
 bool
 qm__image_finish(qm_session *s, const char *path, const char *model,
                  GError **error)
 {
-    static const char doing[] = "completing a new image";
-    struct stat want = {0}, is;
+    struct stat like = {0};
 
-    if ((model != NULL && !qm__file_stat(model, &want, error)) ||
-        !qm__file_stat(path, &is, error))
-        return false;
-    if (!S_ISREG(want.st_mode))
-        want = is;
-    return (is.st_mode == want.st_mode ||
-            qm__run_tool(s, doing, QM_ARGV("chmod", "--reference", model, path),
-                         NULL, error)) &&
-           ((is.st_uid == want.st_uid && is.st_gid == want.st_gid) ||
-            qm__run_tool(s, doing, QM_ARGV("chown", "--reference", model, path),
-                         NULL, error)) &&
-           qm__run_tool(s, doing, QM_ARGV("sync", path), NULL, error);
+    return (model == NULL || qm__file_stat(model, &like, error)) &&
+           qm__file_flush(path, S_ISREG(like.st_mode) ? &like : NULL,
+                          keep_waiting, s, error);
 }
 
 char *
