@@ -4,14 +4,16 @@
  * Files, so that nobody ever waits for the daemon.
  */
 #include "config.h"
+#include <string.h>
 #include <inttypes.h>
 #include <unistd.h>
 #include "daemon.h"
 #include "runtime.h"
 
-#define ANY_NODE ""
-#define RUSH     "rush"   /* has the time when it ends */
-#define REQUEST  "probed" /* an older quickmigd watches this name, too */
+#define ANY_NODE     ""
+#define RUSH         "rush"   /* has the time when it ends */
+#define REQUEST      "probed" /* an older quickmigd watches this name, too */
+#define SERVICE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 
 static bool
 is_held(const char *lock)
@@ -31,6 +33,26 @@ bool
 qm__reporter_runs(void)
 {
     return is_held(QM_REPORTER_LOCK);
+}
+
+char **
+qm__reporter_environment(void)
+{
+    g_autofree char *lock =
+        g_build_filename(qm__run_dir(), QM_REPORTER_LOCK, NULL);
+    g_autofree char *path = NULL, *text = NULL;
+    GPtrArray *variables = g_ptr_array_new();
+    size_t length;
+    pid_t pid;
+
+    if (qm__lock_holder(lock, &pid, NULL) && pid > 0)
+        path = g_strdup_printf("/proc/%d/environ", (int) pid);
+    if (path != NULL && g_file_get_contents(path, &text, &length, NULL))
+        for (const char *p = text; p < text + length; p += strlen(p) + 1)
+            g_ptr_array_add(variables, g_strdup(p));
+    g_ptr_array_add(variables, NULL);
+    return g_environ_setenv((char **) g_ptr_array_free(variables, FALSE),
+                            "PATH", SERVICE_PATH, FALSE);
 }
 
 void

@@ -15,6 +15,9 @@
 
 bool qm__daemon_runs(void);
 bool qm__reporter_runs(void);
+/* The reporter's environment; without one, that of a systemd service.  The
+ * caller frees. */
+char **qm__reporter_environment(void);
 /* Asks its reconciler not to wait for the next periodic pass. */
 void qm__reconcile_request(void);
 /* Has that happened since the last call? */

@@ -32,6 +32,13 @@ typedef struct {
     GString *text;
 } stream;
 
+typedef struct {
+    const char *const *argv;
+    const char *input;          /* NULL: none */
+    char **environment;         /* NULL: ours, and our directory */
+    GSpawnChildSetupFunc setup; /* may be NULL */
+} program;
+
 /* One read; at the end, or when there is too much, closes. */
 static void
 drain(stream *s)
@@ -129,25 +136,25 @@ need_exit_codes(void)
 }
 
 static bool
-start(const char *const *argv, const char *input, GSpawnChildSetupFunc setup,
-      pid_t *ret_pid, stream streams[2], GError **error)
+start(const program *p, pid_t *ret_pid, stream streams[2], GError **error)
 {
+    const char *const *argv = p->argv;
     /* Both pipes, and the child's standard input. */
     int fds[5] = {-1, -1, -1, -1, -1};
     g_autoptr(GError) cause = NULL;
 
     need_exit_codes();
     if (pipe2(fds, O_CLOEXEC) < 0 || pipe2(fds + 2, O_CLOEXEC) < 0 ||
-        (input != NULL && (fds[4] = input_file(input)) < 0)) {
+        (p->input != NULL && (fds[4] = input_file(p->input)) < 0)) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot run %s: %s", argv[0],
                     g_strerror(errno));
         close_all(fds, 5);
         return false;
     }
-    if (!g_spawn_async_with_fds(NULL, (char **) argv, NULL,
-                                G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD,
-                                setup, NULL, ret_pid, fds[4], fds[1], fds[3],
-                                &cause)) {
+    if (!g_spawn_async_with_fds(
+            p->environment != NULL ? "/" : NULL, (char **) argv, p->environment,
+            G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, p->setup, NULL,
+            ret_pid, fds[4], fds[1], fds[3], &cause)) {
         g_set_error(error, QM_ERROR,
                     g_error_matches(cause, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT)
                         ? QM_ERROR_NOT_FOUND
@@ -186,21 +193,20 @@ finish(const char *name, pid_t pid, bool collected, int64_t deadline,
 }
 
 static bool
-run(const char *const *argv, const char *input, GSpawnChildSetupFunc setup,
-    int64_t deadline, int *ret_exit, char **ret_out, char **ret_err,
-    GError **error)
+run(const program *p, int64_t deadline, int *ret_exit, char **ret_out,
+    char **ret_err, GError **error)
 {
     stream streams[2] = {{.fd = -1}, {.fd = -1}};
     bool ok, collected;
     pid_t pid;
 
-    if (!start(argv, input, setup, &pid, streams, error))
+    if (!start(p, &pid, streams, error))
         return false;
     for (int i = 0; i < 2; i++)
         streams[i].text = g_string_new(NULL);
     collected = collect(streams, deadline);
     close_all((int[]){streams[0].fd, streams[1].fd}, 2);
-    ok = finish(argv[0], pid, collected, deadline, ret_exit, error);
+    ok = finish(p->argv[0], pid, collected, deadline, ret_exit, error);
     for (int i = 0; i < 2; i++) {
         char **ret = i == 0 ? ret_out : ret_err;
         char *text = g_string_free(streams[i].text, !ok || ret == NULL);
@@ -212,10 +218,22 @@ run(const char *const *argv, const char *input, GSpawnChildSetupFunc setup,
 }
 
 bool
+qm__spawn_in(char **environment, const char *const *argv, const char *input,
+             int64_t deadline, int *ret_exit, char **ret_out, char **ret_err,
+             GError **error)
+{
+    const program p = {
+        .argv = argv, .input = input, .environment = environment};
+
+    return run(&p, deadline, ret_exit, ret_out, ret_err, error);
+}
+
+bool
 qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
               int *ret_exit, char **ret_out, char **ret_err, GError **error)
 {
-    return run(argv, input, NULL, deadline, ret_exit, ret_out, ret_err, error);
+    return qm__spawn_in(NULL, argv, input, deadline, ret_exit, ret_out, ret_err,
+                        error);
 }
 
 bool
@@ -238,8 +256,8 @@ bool
 qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
                char **ret_out, char **ret_err, GError **error)
 {
-    return run(argv, NULL, tie_to_parent, deadline, ret_exit, ret_out, ret_err,
-               error);
+    return run(&(program){.argv = argv, .setup = tie_to_parent}, deadline,
+               ret_exit, ret_out, ret_err, error);
 }
 
 /* Half a second of collect().  The program is stopped while it is ahead of its
@@ -276,7 +294,8 @@ qm__spawn_polled(const char *const *argv, uint64_t rate,
     bool ended;
     pid_t pid;
 
-    if (!start(argv, NULL, tie_to_parent, &pid, streams, error))
+    if (!start(&(program){.argv = argv, .setup = tie_to_parent}, &pid, streams,
+               error))
         return false;
     while (!(ended = collect_paced(streams, pid, &pace)) &&
            keep_going(opaque, text->str, error))

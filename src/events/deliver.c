@@ -3,10 +3,14 @@
 /*
  * Hands a notification to sendmail or curl.  curl reads the URL from its
  * standard input, so no token appears in an argument.
+ *
+ * Invariant: whoever sends, both are found and run in the reporter's
+ * environment.  So a test proves what the reporter can do.
  */
 #include "config.h"
 #include <fcntl.h>
 #include <string.h>
+#include "base/daemon.h"
 #include "base/each.h"
 #include "base/fail.h"
 #include "base/fd.h"
@@ -115,11 +119,29 @@ qm__notification_mail(const qm_notification *n, const char *cluster,
 static char *
 find_program(const qm_receiver *r)
 {
-    bool mail = r->kind == QM_RECEIVER_MAIL;
-    char *path = g_find_program_in_path(mail ? "sendmail" : "curl");
+    const char *name = r->kind == QM_RECEIVER_MAIL ? "sendmail" : "curl";
+    g_auto(GStrv) environment = qm__reporter_environment();
+    g_autofree char *list =
+        g_strconcat(g_environ_getenv(environment, "PATH"), ":/usr/sbin", NULL);
+    g_auto(GStrv) dirs = g_strsplit(list, ":", -1);
+    char *found = NULL;
 
-    return path == NULL && mail ? g_find_program_in_path("/usr/sbin/sendmail")
-                                : path;
+    for (char **dir = dirs; *dir != NULL && found == NULL; dir++) {
+        g_autofree char *path = g_build_filename("/", *dir, name, NULL);
+
+        found = g_find_program_in_path(path);
+    }
+    return found;
+}
+
+static bool
+run(const char *const *argv, const char *input, int *ret_exit, char **ret_out,
+    char **ret_err, GError **error)
+{
+    g_auto(GStrv) environment = qm__reporter_environment();
+
+    return qm__spawn_in(environment, argv, input, qm__deadline_in(SEND_TIME),
+                        ret_exit, ret_out, ret_err, error);
 }
 
 static bool
@@ -132,8 +154,7 @@ send_mail(const qm_notification *n, const char *cluster, const qm_receiver *r,
     const char *argv[] = {program, "-i", "-t", NULL};
     int code;
 
-    return qm__spawn_fed(argv, mail, qm__deadline_in(SEND_TIME), &code, NULL,
-                         &said, error) &&
+    return run(argv, mail, &code, NULL, &said, error) &&
            (code == 0 ||
             qm__spawn_failed("sendmail", "send the mail", code, said, error));
 }
@@ -179,8 +200,9 @@ qm__notification_json(const qm_notification *n, const char *cluster)
 static bool
 run_curl(const qm_receiver *r, const char *options, GError **error)
 {
+    g_autofree char *program = find_program(r);
     const char *argv[] = {
-        "curl",
+        program,
         "--disable",
         "--config",
         g_file_test(CURLRC, G_FILE_TEST_EXISTS) ? CURLRC : "/dev/null",
@@ -195,8 +217,7 @@ run_curl(const qm_receiver *r, const char *options, GError **error)
     g_autofree char *status = NULL, *said = NULL;
     int code;
 
-    if (!qm__spawn_fed(argv, config, qm__deadline_in(SEND_TIME), &code, &status,
-                       &said, error))
+    if (!run(argv, config, &code, &status, &said, error))
         return false;
     if (code != 0)
         return qm__fail(error, QM_ERROR_IO, "%s",

@@ -23,11 +23,11 @@ step_https() {
     on sw setsid --fork "$QM_SRC/tests/lab/webhook" 10.78.0.254 8443 "$QM_LAB_DIR/webhook.log" "$pem"
     eventually "it does not listen" on n1 curl --silent --cacert "$pem" "$url-ready"
     on n1 quickmig notify add $url
-    refuses 1 certificate on n1 quickmig notify test
+    refuses 1 certificate on n1 env "CURL_CA_BUNDLE=$pem" quickmig notify test
     for node in $NODES; do
         on "$node" sh -c "mkdir -p /etc/quickmig && echo 'cacert $pem' >/etc/quickmig/curlrc"
     done
-    on n1 quickmig notify test
+    on n1 env HTTPS_PROXY=http://10.78.0.254:8099 quickmig notify test
     notified /tls test
     on n1 quickmig notify remove $url
 }
