@@ -40,6 +40,7 @@ typedef struct {
     virDomainPtr domain;  /* here */
     char *live, *defined; /* its XML there */
     send_tunnel *tunnel;  /* NULL: it goes to a port there */
+    qm_migrate_options options;
     qm_virt_migration *call;
     qm_migrate_state state; /* of the call, as seen last */
     bool memory;            /* it is on its way */
@@ -117,7 +118,8 @@ look(migration *m)
             job->tell.total = info.fileTotal;
         now = m->memory ? info.memProcessed : info.fileProcessed;
     }
-    if (!send_tell_bytes(&job->tell, now - MIN(now, m->shown), &why))
+    if (!send_tell_bytes(&job->tell, now - MIN(now, m->shown), &why) ||
+        !qm__virt_migration_may_send(&m->options, info.memProcessed, &why))
         give_up(m, why, false);
     else if (virConnectIsAlive(job->there->conn) != 1)
         give_up(m,
@@ -226,7 +228,8 @@ static bool
 begin(migration *m, GError **error)
 {
     const send_job *job = m->job;
-    const qm_migrate_options options = {
+
+    m->options = (qm_migrate_options){
         .xml = m->live,
         .persistent_xml = m->defined,
         .uri = m->tunnel != NULL ? send_tunnel_memory(m->tunnel) : job->address,
@@ -236,8 +239,7 @@ begin(migration *m, GError **error)
         .tls = job->tls,
         .source_here = job->note->from == NULL,
     };
-
-    return qm__virt_migrate(m->domain, job->there->conn, &options, &m->call,
+    return qm__virt_migrate(m->domain, job->there->conn, &m->options, &m->call,
                             error);
 }
 

@@ -10,6 +10,7 @@
 #include <gio/gio.h>
 #include "base/timeouts.h"
 #include "virt/handles.h"
+#include "virt/virt-migrate.h"
 #include "virt/vm.h"
 #include "send.h"
 #include "ssh.h"
@@ -64,6 +65,21 @@ selinux_obstacle(const send_job *job)
         "SELinux keeps its QEMU from an SSH tunnel: use a qemu+tls URI");
 }
 
+static char *
+tls_obstacle(const send_job *job)
+{
+    g_autoptr(virDomain) domain =
+        job->tls ? virDomainLookupByUUID(job->here->conn, job->note->uuid)
+                 : NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (domain == NULL ||
+        qm__virt_migration_may_send(&(qm_migrate_options){.tls = true},
+                                    qm__virt_resident_memory(domain), &why))
+        return NULL;
+    return g_strdup(why->message);
+}
+
 /* Can they, and may they?  Else why not; the caller frees. */
 static char *
 look_for_direct(send_job *job)
@@ -85,11 +101,13 @@ look_for_direct(send_job *job)
         strcmp(transport, "+tls") != 0)
         return g_strdup_printf("it does not support %s URIs", scheme);
     job->tls = transport == NULL || strcmp(transport, "+tls") == 0;
-    if (job->request->from == NULL && !is_reached(g_uri_get_host(uri)))
+    if (job->request->from != NULL)
+        return NULL;
+    if (!is_reached(g_uri_get_host(uri)))
         return g_strdup_printf("%s does not answer at port %d, which libvirt's "
                                "own migration needs",
                                job->there->name, PORT);
-    return NULL;
+    return tls_obstacle(job);
 }
 
 /* Some QEMUs lose pages when memory is copied while the guest runs. */

@@ -7,14 +7,17 @@
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
 #include "base/bounded.h"
+#include "base/fail.h"
 #include "base/poll-interval.h"
 #include "base/runtime.h"
+#include "base/units.h"
 #include "base/uuid-text.h"
 #include "base/json-walk.h"
 #include "virt-migrate.h"
@@ -22,6 +25,7 @@
 
 #define ABORT_AT_MOST  (2 * QM_S)
 #define LISTEN_AT_MOST (5 * QM_S)
+#define TLS_LIMIT      (UINT64_C(28) << 30) /* bytes */
 
 struct qm_virt_migration {
     uint8_t uuid[QM_UUID_LEN];
@@ -265,6 +269,46 @@ qm__virt_migrate(virDomainPtr domain, virConnectPtr there,
     }
     *ret = g_steal_pointer(&m);
     return true;
+}
+
+/* --- the limit of TLS ---------------------------------------------------- */
+
+/* GnuTLS renews its key after 2^24 records.  If another thread is reading from
+ * the session, as QEMU's return path is, that corrupts it, and the source's
+ * QEMU crashes.  No QEMU has a fix (that for 10.1 was withdrawn), and libvirt
+ * does not tell whether its GnuTLS has one.
+ *
+ * A page takes two records, so that is at 32 GiB.  The rest is time for the
+ * abort.  Parallel connections, and those for disks, have only one thread each.
+ */
+bool
+qm__virt_migration_may_send(const qm_migrate_options *options, uint64_t bytes,
+                            GError **error)
+{
+    const char *scaled = secure_getenv("QM_TLS_LIMIT"); /* for tests */
+    uint64_t limit =
+        scaled != NULL ? g_ascii_strtoull(scaled, NULL, 10) : TLS_LIMIT;
+    g_autofree char *text = NULL;
+
+    if (!options->tls || options->channels > 0 || bytes <= limit)
+        return true;
+    text = qm__bytes(limit);
+    return qm__fail(error, QM_ERROR_BUSY,
+                    "it has more than %s of memory to send, and QEMU can crash "
+                    "if that goes through one TLS connection",
+                    text);
+}
+
+uint64_t
+qm__virt_resident_memory(virDomainPtr domain)
+{
+    virDomainMemoryStatStruct stats[VIR_DOMAIN_MEMORY_STAT_NR];
+    int n = virDomainMemoryStats(domain, stats, G_N_ELEMENTS(stats), 0);
+
+    for (int i = 0; i < n; i++)
+        if (stats[i].tag == VIR_DOMAIN_MEMORY_STAT_RSS)
+            return stats[i].val << 10;
+    return 0;
 }
 
 /* --- waiting ------------------------------------------------------------- */

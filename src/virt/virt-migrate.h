@@ -52,6 +52,13 @@ void qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
 /* Asks libvirt to end it, which may be too early or too late: repeat this until
  * it is done.  @lost: the destination may never answer again. */
 void qm__virt_migration_abort(qm_virt_migration *m, bool lost);
+/* BUSY: QEMU may crash if a migration with @options sends @bytes of memory. The
+ * caller aborts one that has sent so much. */
+bool qm__virt_migration_may_send(const qm_migrate_options *options,
+                                 uint64_t bytes, GError **error);
+/* What a migration of @domain is expected to send, bytes; 0: unknown.  Calls
+ * libvirt without a deadline. */
+uint64_t qm__virt_resident_memory(virDomainPtr domain);
 /* Whether the text of libvirt's status file says that this domain has migrated.
  */
 bool qm__virt_status_is_confirmed(const char *status, const uint8_t *uuid);

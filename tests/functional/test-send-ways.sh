@@ -10,6 +10,8 @@
 
 # shellcheck source=send-functions.sh
 . "$(dirname "$0")/send-functions.sh"
+# shellcheck source=tests/cluster/direct.sh
+. "$QM_SRC/tests/cluster/direct.sh"
 
 NVRAM=/var/lib/libvirt/qemu/nvram/vm1.fd
 
@@ -74,6 +76,24 @@ send n2 n1 --live --delete-disks || fail "not migrated"
 goes_on n1
 nothing_left n1 "${files[@]}"
 nothing_left n2
+
+step "more memory than one TLS connection may carry, scaled down"
+for node in n1 n2; do on $node sed -i '/^listen_tls/d; /^listen_addr/d' /etc/libvirt/libvirtd.conf; done
+NODES="n1 n2" tls_up
+send_tls() { # FROM TO LIMIT [ARGUMENT...]
+    on "$1" env "QM_TLS_LIMIT=$3" quickmig send vm1 "qemu+tls://$2/system" --delete-disks "${@:4}" \
+        2>&1 | tee "$QM_LAB_DIR/said"
+}
+lab limit n1 40mbit cluster
+is_refused send_tls n1 n2 1000000 --live || fail "it was not aborted"
+lab limit n1 none cluster
+grep -q "one TLS connection" "$QM_LAB_DIR/said" || fail "it does not say why"
+goes_on n1
+send_tls n1 n2 1000000 || fail "not sent"
+grep -q "the VM is paused" "$QM_LAB_DIR/said" || fail "not in quick mode"
+is_false grep "so its memory is copied" "$QM_LAB_DIR/said" || fail "live mode was tried first"
+send_tls n2 n1 $((1 << 30)) --live || fail "not migrated below the limit"
+goes_on n1
 
 step "as a script"
 on n1 quickmig send vm1 "$(uri n2)" --script --delete-disks \

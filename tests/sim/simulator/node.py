@@ -41,6 +41,7 @@ ENVIRONMENT = {
     "QM_RUN_DIR": f"{OWN}/run/quickmig",
     "QM_STATE_DIR": f"{OWN}/lib/quickmig",
     "QM_LOG_FILE": f"{DIR}/log",
+    "QM_TLS_LIMIT": str(4 << 20),
     "TMPDIR": DIR,
     "TZ": "UTC0",
     **{k: v for k, v in os.environ.items() if k.startswith("GCOV_")},

@@ -43,8 +43,9 @@ struct qm_link {
     uint8_t uuid[QM_UUID_LEN];
     virConnectPtr here, there;
     virDomainPtr domain;
-    char *xml;    /* of the running domain */
-    bool watched; /* the close callback is registered */
+    char *xml;         /* of the running domain */
+    uint64_t resident; /* bytes of its memory; only with TLS */
+    bool watched;      /* the close callback is registered */
     qm_migrate_options options;
     char *address, *xml_there; /* for options */
     qm_virt_migration *call;
@@ -119,6 +120,8 @@ read_domain(void *data, GError **error)
     if (xml == NULL)
         return qm__virt_failed("reading the VM's XML", error);
     link->xml = xml;
+    if (link->options.tls)
+        link->resident = qm__virt_resident_memory(link->domain);
     link->watched = virConnectRegisterCloseCallback(
                         link->there, on_close,
                         g_memdup2(link->uuid, QM_UUID_LEN), g_free) == 0;
@@ -134,6 +137,8 @@ open_link(qm_engine *e, const qm_node *target, GError **error)
     qm_link *link = g_atomic_rc_box_new0(qm_link);
 
     link->end = e->t.end;
+    link->options.tls =
+        e->params.migration_tls || e->params.image_secret != NULL;
     memcpy(link->uuid, qm__engine_uuid(e), QM_UUID_LEN);
     if (qm__virt_connect(uri, false, deadline, &link->there, error) &&
         qm__virt_connect(e->params.hypervisor, false,
@@ -196,6 +201,14 @@ channels(const qm_engine *e)
     return e->params.migration_channels > 1 ? e->params.migration_channels : 0;
 }
 
+/* Otherwise even an unlikely migration is tried: zero pages are not sent. */
+static bool
+can_use_vault(const qm_engine *e)
+{
+    return e->params.mode != QM_MODE_DIRECT &&
+           qm_vault_get_info(e->vault)->image_capacity >= e->link->resident;
+}
+
 static bool
 choose(qm_engine *e, const qm_node *target, GError **error)
 {
@@ -214,11 +227,14 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         .xml = link->xml_there,
         .uri = link->address,
         .live = why == NULL,
-        .tls = e->params.migration_tls || e->params.image_secret != NULL,
+        .tls = link->options.tls,
         .channels = channels(e),
         .leaves_early = true,
         .source_here = strstr(e->params.hypervisor, ":///") != NULL,
     };
+    if (can_use_vault(e) &&
+        !qm__virt_migration_may_send(&link->options, link->resident, error))
+        return false;
     qm__engine_report(e, "mode", "direct%s%s%s",
                       link->options.tls ? ", with TLS" : "",
                       why != NULL ? ", paused: " : "", why != NULL ? why : "");
@@ -290,6 +306,7 @@ look(migration *m, GError **error)
     qm_engine *e = m->e;
 
     if (!qm__hints_check(e->hints, error) || !look_at_copy(m, error) ||
+        !qm__virt_migration_may_send(&e->link->options, m->sent, error) ||
         !check_destination(m, error))
         return false;
     if (qm__passed(m->deadline)) {
