@@ -82,6 +82,8 @@ begin_engine(qm_agent *a)
                                           .routine = a->watched && !a->probe,
                                           .scheduled = true,
                                           .names_log = true});
+    if (strcmp(a->action->name, "stop") == 0)
+        qm__engine_reserve_teardown(a->engine);
 }
 
 static void

@@ -22,6 +22,11 @@
  * Worst case of the last part: destroy 2 s, LUN reset 2.5 s (measured with a
  * target whose writes took that long), record 0.1 s; so 10 % of the action,
  * 5 s at least where the action is that long, 15 s at most.
+ *
+ * A large QEMU takes longer to exit, so stop and migrate_to add its teardown to
+ * that part.  The kernel frees small pages at 2 GiB/s (measured: 0.56 s for one
+ * GiB on a busy host).  With a device of the host it has to unpin them first,
+ * and resets each device; those two figures are estimates.
  */
 #include "config.h"
 #include <glib.h>
@@ -32,8 +37,10 @@
 /* What a copy ahead takes, in times that a paused one should need: it goes over
  * the memory more than once, and may have all of it left in its last quarter.
  */
-#define AHEAD 4
-#define AGAIN 2 /* what is left for a paused one after it */
+#define AHEAD        4
+#define AGAIN        2 /* what is left for a paused one after it */
+#define FREE_RATE    (UINT64_C(2) << 30) /* bytes/s */
+#define DEVICE_RESET (5 * QM_S)
 
 void
 qm__timeouts_for(int64_t action_ms, int64_t started, qm_timeouts *ret_timeouts)
@@ -53,6 +60,28 @@ qm__timeouts_for(int64_t action_ms, int64_t started, qm_timeouts *ret_timeouts)
     ret_timeouts->work = started + action - end - fallback;
     ret_timeouts->storage = started + (ret_timeouts->work - started) / 2;
     ret_timeouts->call = MIN(MAX(action / 4, 2 * QM_S), action / 2);
+    ret_timeouts->teardown = 0;
+}
+
+int64_t
+qm__teardown_time(uint64_t memory, unsigned host_devices)
+{
+    uint64_t seconds = memory / (host_devices > 0 ? FREE_RATE / 2 : FREE_RATE);
+
+    return (int64_t) seconds * QM_S + host_devices * DEVICE_RESET;
+}
+
+void
+qm__timeouts_reserve(qm_timeouts *t, int64_t teardown)
+{
+    int64_t more = MIN(teardown, t->action / 2) - t->teardown;
+
+    if (more <= 0)
+        return;
+    t->teardown += more;
+    t->fallback -= more;
+    t->work -= more;
+    t->storage = MIN(t->storage, t->work);
 }
 
 int64_t

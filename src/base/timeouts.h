@@ -33,11 +33,19 @@ typedef struct {
     int64_t work;     /* deadline: long transfers give up, fall back */
     int64_t fallback; /* deadline: shutdown gives up, destroy */
     int64_t call;     /* one short libvirt or storage call, µs */
+    int64_t teardown; /* µs that were taken from work for it */
 } qm_timeouts;
 
 /* @action_ms: CRM_meta_timeout; 0: 60 s. @started: when the action began. */
 void
 qm__timeouts_for(int64_t action_ms, int64_t started, qm_timeouts *ret_timeouts);
+
+/* How much longer than a small one a QEMU takes to exit, µs: with @memory bytes
+ * and so many devices of the host. */
+int64_t qm__teardown_time(uint64_t memory, unsigned host_devices);
+/* Moves `work` and `fallback` forward by @teardown, up to half of the action.
+ * Of several calls, the longest counts. */
+void qm__timeouts_reserve(qm_timeouts *t, int64_t teardown);
 
 /* When a save gives up that began in an action @began: so that the guest still
  * has @shutdown µs to shut down, half of the action at most.  Never before it

@@ -61,7 +61,8 @@ is_saved(const qm_vm_report *look)
 
 /* How long such an action copies before it gives up. */
 static int64_t
-work_of(const cli_patient *p, const qm_cib_rsc *vm, const char *operation)
+work_of(const cli_patient *p, const qm_cib_rsc *vm, const char *operation,
+        int64_t teardown)
 {
     const qm_cib_op *op = qm__rsc_op(vm, operation);
     int64_t ms = op != NULL ? qm__cib_op_timeout(p->cib, op) : -1;
@@ -70,6 +71,7 @@ work_of(const cli_patient *p, const qm_cib_rsc *vm, const char *operation)
     if (ms <= 0)
         return INT64_MAX; /* the check "operations" says so */
     qm__timeouts_for(ms, 0, &t);
+    qm__timeouts_reserve(&t, teardown);
     return t.work;
 }
 
@@ -83,7 +85,8 @@ add_vm(const cli_patient *p, const qm_vm_report *look, load *l)
     g_array_append_val(l->memory, look->dom->memory);
     l->all += look->dom->memory;
     for (size_t i = 0; i < G_N_ELEMENTS(ways); i++)
-        l->work[i] = MIN(l->work[i], work_of(p, vm, ways[i].operation));
+        l->work[i] = MIN(
+            l->work[i], work_of(p, vm, ways[i].operation, look->dom->teardown));
 }
 
 static void

@@ -125,6 +125,15 @@ set_operation(const char *id, const char *name, const char *interval,
         id, id, name, interval, name, interval, timeout);
 }
 
+static unsigned
+timeout_of(const qm_vm_report *look, size_t i, unsigned least)
+{
+    return operations[i].advised == QM_STOP_TIMEOUT
+               ? qm__stop_timeout_at(look->dom->memory, look->dom->teardown,
+                                     least, 0)
+               : qm__transfer_timeout(look->dom->memory, least);
+}
+
 void
 cli_check_operations(cli_examination *x, const qm_cib_rsc *n)
 {
@@ -136,7 +145,7 @@ cli_check_operations(cli_examination *x, const qm_cib_rsc *n)
         if (qm__rsc_op(n, operations[i].name) != NULL)
             continue;
         if (look != NULL && operations[i].memory)
-            timeout = qm__transfer_timeout(look->dom->memory, timeout);
+            timeout = timeout_of(look, i, timeout);
         cli_find(
             x, operations[i].memory ? CLI_WARNING : CLI_ERROR, n->id,
             operations[i].memory
@@ -177,7 +186,7 @@ check_timeout(cli_examination *x, const char *id, const qm_vm_report *look,
               const qm_cib_op *op, size_t i)
 {
     /* Less than that is too little at the speed that is counted on. */
-    unsigned least = qm__transfer_timeout(look->dom->memory, 0);
+    unsigned least = timeout_of(look, i, 0);
     int64_t have = qm__cib_op_timeout(x->patient->cib, op);
     g_autofree char *memory = qm__bytes(look->dom->memory);
 
@@ -190,8 +199,7 @@ check_timeout(cli_examination *x, const char *id, const qm_vm_report *look,
              g_strdup_printf("cibadmin --modify --xml-text '<op id=\"%s\" "
                              "timeout=\"%us\"/>'",
                              op->id,
-                             qm__transfer_timeout(look->dom->memory,
-                                                  operations[i].advised)));
+                             timeout_of(look, i, operations[i].advised)));
 }
 
 void

@@ -6,6 +6,7 @@
  * shut down and booted elsewhere.
  */
 #include "config.h"
+#include "base/timeouts.h"
 #include "domxml-internal.h"
 
 #define NEEDS_FREQUENCY                                                        \
@@ -131,4 +132,17 @@ qm__domxml_bound(const xmlNode *root)
         if (n->type == XML_ELEMENT_NODE)
             why = look_at(n);
     return why;
+}
+
+/* These devices pin the guest's memory. */
+int64_t
+qm__domxml_teardown(const xmlNode *list, uint64_t memory)
+{
+    g_autoptr(GPtrArray) pinning =
+        qm__xml_select(list, "hostdev[@type='pci' or @type='mdev'] | "
+                             "disk[@type='nvme' or @type='vhostvdpa'] | "
+                             "interface[@type='hostdev' or @type='vdpa' or "
+                             "teaming/@type='transient']");
+
+    return qm__teardown_time(memory, pinning->len);
 }

@@ -25,6 +25,7 @@ bool qm__xml_size(const char *text, const char *unit, uint64_t *ret_bytes);
 /* Why the memory of a guest with such devices cannot be saved, for people;
  * NULL: it can.  The caller frees. */
 char *qm__domxml_bound(const xmlNode *root);
+int64_t qm__domxml_teardown(const xmlNode *list, uint64_t memory);
 
 /* All of it, with what stands beside the root, as its owner wrote it: in UTF-8,
  * without an XML declaration.  The caller frees. */

@@ -273,6 +273,7 @@ read_domain(qm_domxml *d, xmlNodePtr root, GError **error)
     if (qm__xml_next(devices) != NULL)
         return qm__domxml_invalid(error, "several <devices> elements");
     d->bound = qm__domxml_bound(root);
+    d->teardown = qm__domxml_teardown(devices, d->memory);
     return read_devices(d, devices, error);
 }
 

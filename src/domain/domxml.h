@@ -27,6 +27,7 @@ typedef struct qm_domxml {
     char *first_disk;   /* target of the first such disk */
     bool has_agent;     /* a channel for the QEMU guest agent */
     bool has_tpm;       /* an emulated one */
+    int64_t teardown;   /* see qm__teardown_time() */
     char *bound;        /* why its memory cannot be saved; NULL: it can */
 } qm_domxml;
 

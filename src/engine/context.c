@@ -253,7 +253,8 @@ qm__disk_is_direct(const qm_engine *e, const char *target)
 bool
 qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
 {
-    g_auto(qm_local) note = {.generation = generation};
+    g_auto(qm_local)
+        note = {.generation = generation, .teardown = e->dom->teardown};
     guint n = e->dom->disks->len;
     bool ok;
 
@@ -271,6 +272,17 @@ qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
     ok = qm__local_write(qm_vault_get_url(e->vault), &note, error);
     QM_CRASH_POINT(generation == 0 ? "noted-begin" : "noted");
     return ok;
+}
+
+void
+qm__engine_reserve_teardown(qm_engine *e)
+{
+    g_auto(qm_local) note = {0};
+
+    if (qm__local_read(e->params.vault, &note, NULL))
+        qm__timeouts_reserve(&e->t, note.teardown);
+    if (e->dom != NULL)
+        qm__timeouts_reserve(&e->t, e->dom->teardown);
 }
 
 #define SEEN "seen" /* note: when a monitor read the vault */

@@ -30,6 +30,7 @@ static const qm_key keys[] = {
     QM_KEY("image_secret", qm_local, image_secret),
     QM_KEY("mount", qm_local, mount),
     QM_KEY("disks", qm_local, disks),
+    QM_KEY("teardown", qm_local, teardown, .sparse = true),
     {0},
 };
 

@@ -15,6 +15,7 @@
 typedef struct {
     uint8_t uuid[QM_UUID_LEN];
     uint64_t generation; /* 0: not owner yet */
+    int64_t teardown;    /* of its domain XML */
     char name[QM_NAME_MAX];
     char *resource;     /* the cluster resource that started it */
     GStrv disks;        /* targets of the gated disks */

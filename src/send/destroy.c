@@ -11,7 +11,9 @@
 #include <libvirt/virterror.h>
 #include "send.h"
 #include "base/kill.h"
+#include "base/timeouts.h"
 
+#define AGAIN     (100 * QM_MS)
 #define IN(state) (1u << (state))
 
 static const struct {
@@ -24,6 +26,25 @@ static const struct {
     [SEND_DISK_HELPER] = {IN(SEND_COPYING) | IN(SEND_MOVED),
                           "stopping the QEMU that was started for its disks"},
 };
+
+/* libvirt waits for less than a minute, and then fails with EBUSY.  The kernel
+ * may need longer to free the guest's memory. */
+static bool
+kill_and_wait(virDomainPtr domain)
+{
+    int64_t deadline = qm__deadline_in(
+        qm__teardown_time((uint64_t) virDomainGetMaxMemory(domain) << 10, 0));
+
+    while (!qm__kill_domain(domain, QM_KILL_LEFTOVER)) {
+        int code = virGetLastErrorCode();
+
+        if (code == VIR_ERR_NO_DOMAIN || code == VIR_ERR_OPERATION_INVALID)
+            break; /* it has ended meanwhile */
+        if (code != VIR_ERR_SYSTEM_ERROR || !qm__poll_again(AGAIN, deadline))
+            return false;
+    }
+    return true;
+}
 
 bool
 send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
@@ -47,6 +68,5 @@ send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
             "%s on %s: not %s, because it has been resumed: "
             "check both hosts with virsh list, then repeat the command",
             note->name, host->name, step);
-    return qm__kill_domain(domain, QM_KILL_LEFTOVER) ||
-           send_failed(host, step, error);
+    return kill_and_wait(domain) || send_failed(host, step, error);
 }

@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
+#include "base/timeouts.h"
 #include "image/room.h"
 #include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
@@ -44,6 +45,27 @@ timeouts_follow_memory(void **state)
         assert_true(t >= qm__transfer_timeout((i - 1) * GIB, 120));
         assert_int_equal(t % 10, 0);
     }
+}
+
+/* However fast the storage is, the agent gets all the time that it keeps for
+ * QEMU's exit, and can still save the guest. */
+static void
+a_stop_has_time_to_end_qemu(void **state)
+{
+    for (uint64_t memory = GIB; memory <= 4096 * GIB; memory *= 2)
+        for (uint64_t rate = 200000000; rate < 20 * GIB; rate *= 3)
+            for (unsigned devices = 0; devices <= 32; devices += 8) {
+                qm_vm_config r = {.memory = memory,
+                                  .teardown =
+                                      qm__teardown_time(memory, devices)};
+                qm_timeouts t;
+
+                qm__vm_config_set_rate(&r, rate);
+                qm__timeouts_for((int64_t) r.stop * 1000, 0, &t);
+                qm__timeouts_reserve(&t, r.teardown);
+                assert_true(t.teardown == r.teardown);
+                assert_true(t.work > qm__transfer_time(memory, rate));
+            }
 }
 
 /* 64 GiB with 200 MiB in them are saved in four minutes: that is 1 MB/s. */
@@ -190,6 +212,7 @@ main(void)
         cmocka_unit_test(image_holds_memory_and_more),
         cmocka_unit_test(timeouts_follow_memory),
         cmocka_unit_test(commands_wait_for_large_guests),
+        cmocka_unit_test(a_stop_has_time_to_end_qemu),
         cmocka_unit_test(empty_memory_tells_nothing),
         cmocka_unit_test(resource_ids_are_xml_ids),
         cmocka_unit_test(commands_name_everything),

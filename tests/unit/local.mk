@@ -796,6 +796,8 @@ tests_unit_stop_request_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/send_destroy_test
 TESTS += tests/unit/send_destroy_test
 tests_unit_send_destroy_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+tests_unit_send_destroy_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=virDomainDestroy,--wrap=virGetLastErrorCode
 
 check_PROGRAMS += tests/unit/send_header_test
 TESTS += tests/unit/send_header_test

@@ -4,8 +4,26 @@
  * quickmig send ends no running QEMU, and no paused one that is the VM.
  */
 #include "config.h"
+#include <libvirt/virterror.h>
 #include "send/send.h"
 #include "unit.h"
+
+static int busy; /* times that libvirt gives up waiting for QEMU */
+static bool gave_up;
+
+int __real_virDomainDestroy(virDomainPtr domain);
+int __real_virGetLastErrorCode(void);
+
+MOCK(int, virDomainDestroy, virDomainPtr domain)
+{
+    gave_up = busy-- > 0;
+    return gave_up ? -1 : __real_virDomainDestroy(domain);
+}
+
+MOCK(int, virGetLastErrorCode, void)
+{
+    return gave_up ? VIR_ERR_SYSTEM_ERROR : __real_virGetLastErrorCode();
+}
 
 static void
 test_guards(void **state)
@@ -28,6 +46,7 @@ test_guards(void **state)
     CHECK_FAILS(send_destroy(&moved, &host, vm, SEND_UNUSED_DESTINATION, &err),
                 QM_ERROR_REFUSED);
     assert_int_equal(virDomainIsActive(vm), 1);
+    busy = 2; /* it has 8 GiB */
     CHECK_OK(send_destroy(&moved, &host, vm, SEND_OLD_SOURCE, &err));
     assert_int_equal(virDomainIsActive(vm), 0);
     CHECK_OK(send_destroy(&moved, &host, vm, SEND_OLD_SOURCE, &err));

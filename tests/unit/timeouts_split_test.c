@@ -165,6 +165,29 @@ transfer_time_is_bytes_by_rate(void **state)
     assert_true(qm__transfer_time(UINT64_MAX, UINT64_MAX) == QM_S);
 }
 
+static void
+a_large_qemu_has_time_to_exit(void **state)
+{
+    const uint64_t gib = UINT64_C(1) << 30;
+    qm_timeouts small, t;
+
+    assert_true(qm__teardown_time(gib, 0) == 0);
+    assert_true(qm__teardown_time(512 * gib, 0) == 256 * QM_S);
+    assert_true(qm__teardown_time(512 * gib, 8) == 552 * QM_S);
+    assert_true(qm__teardown_time(UINT64_MAX, UINT_MAX) > 0);
+    qm__timeouts_for(900 * 1000, STARTED, &small);
+    t = small;
+    qm__timeouts_reserve(&t, 100 * QM_S);
+    qm__timeouts_reserve(&t, 256 * QM_S);
+    qm__timeouts_reserve(&t, 0);
+    assert_true(t.end == small.end);
+    assert_true(t.fallback == small.fallback - 256 * QM_S);
+    assert_true(t.work == small.work - 256 * QM_S);
+    qm__timeouts_reserve(&t, INT64_MAX);
+    assert_true(t.fallback == small.fallback - 450 * QM_S);
+    assert_true(STARTED < t.storage && t.storage <= t.work);
+}
+
 int
 main(void)
 {
@@ -173,6 +196,7 @@ main(void)
         cmocka_unit_test(parts_grow_with_the_action),
         cmocka_unit_test(the_end_has_time_to_clean_up),
         cmocka_unit_test(a_call_has_its_part_of_the_action),
+        cmocka_unit_test(a_large_qemu_has_time_to_exit),
         cmocka_unit_test(no_timeout_means_a_minute),
         cmocka_unit_test(absurd_timeouts_do_not_overflow),
         cmocka_unit_test(a_save_leaves_time_to_shut_down),

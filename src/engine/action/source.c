@@ -73,6 +73,7 @@ preflight(qm_engine *e, const qm_node *target, GError **error)
         !qm__cluster_is_member(e->cluster, target->id, &member, error) ||
         !qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error))
         return false;
+    qm__engine_reserve_teardown(e);
     if (e->mount_moves)
         return qm__fail(
             error, QM_ERROR_REFUSED,

@@ -133,7 +133,8 @@ save_fits(qm_engine *e)
                       "a save would need about %" PRIi64 " s and there are "
                       "%" PRIi64 " s: shutting the guest down instead; raise "
                       "the stop timeout to %" PRIi64 " s",
-                      need / QM_S, have / QM_S, 2 * need / QM_S + 30);
+                      need / QM_S, have / QM_S,
+                      (2 * need + e->t.teardown) / QM_S + 30);
     return false;
 }
 
@@ -285,6 +286,7 @@ power_down(qm_engine *e, GError **error)
 
     qm__stop_keep_arrival(e);
     qm__sources_settle(e);
+    qm__engine_reserve_teardown(e); /* it may have grown since its start */
     if (e->params.stop_action == QM_STOP_POWEROFF || has_crashed(e) ||
         !qm__disk_move_may_resume(qm__engine_uuid(e), NULL))
         return force_off(e, QM_KILL_FAILED, error);

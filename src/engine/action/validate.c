@@ -20,7 +20,9 @@ advise_timeouts(qm_engine *e, int64_t timeout_ms)
 
     if (rate == 0)
         return;
-    need = 2 * qm__transfer_time(e->dom->memory, rate) / QM_S + 60;
+    need = (2 * qm__transfer_time(e->dom->memory, rate) + e->dom->teardown) /
+               QM_S +
+           60;
     if (timeout_ms > 0 && timeout_ms / 1000 < need)
         qm__warning("%s: raise the timeouts of start, stop, migrate_to and "
                     "migrate_from to at least %" PRIi64 " s; this action has "

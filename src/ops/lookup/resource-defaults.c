@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/timeouts.h"
 #include "resource-defaults.h"
 
 #define MOVE_TIME 600 /* seconds, for a command that waits */
@@ -15,7 +16,8 @@ int
 qm__move_time(int asked, uint64_t memory, uint64_t rate)
 {
     /* A live migration copies memory more than once. */
-    unsigned seconds = 2 * qm__transfer_timeout_at(memory, 0, rate);
+    unsigned seconds =
+        2 * qm__stop_timeout_at(memory, qm__teardown_time(memory, 0), 0, rate);
 
     return asked > 0 ? asked : (int) CLAMP(seconds, MOVE_TIME, QM_TIMEOUT_MAX);
 }

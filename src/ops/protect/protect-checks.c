@@ -305,6 +305,7 @@ make_plan(protection *p, GError **error)
                                    p->dom->memory, p->request->stopped,
                                    &p->plan, error)))
         return false;
+    p->plan->teardown = p->dom->teardown;
     p->plan->bound = p->dom->bound != NULL;
     p->plan->reserve = qm__attached_disks_reservable(cib, p->dom);
     p->plan->ties = qm__storage_deps_for(cib, p->plan->id, p->hardware,

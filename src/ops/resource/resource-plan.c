@@ -189,7 +189,8 @@ void
 qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate)
 {
     p->start = qm__transfer_timeout_at(p->memory, QM_START_TIMEOUT, rate);
-    p->stop = qm__transfer_timeout_at(p->memory, QM_STOP_TIMEOUT, rate);
+    p->stop =
+        qm__stop_timeout_at(p->memory, p->teardown, QM_STOP_TIMEOUT, rate);
 }
 
 char *

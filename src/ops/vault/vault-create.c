@@ -186,6 +186,7 @@ make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
                       .vault = c->url->text,
                       .hypervisor = ctx->connect,
                       .memory = c->dom->memory,
+                      .teardown = c->dom->teardown,
                       .bound = c->dom->bound != NULL,
                       .reserve = c->reserve};
 

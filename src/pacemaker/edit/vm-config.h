@@ -49,6 +49,7 @@ typedef struct {
     char *hypervisor; /* NULL: default */
     unsigned vcpus;
     uint64_t memory;      /* bytes */
+    int64_t teardown;     /* see qm__teardown_time() */
     unsigned start, stop; /* timeouts of actions that copy memory, seconds */
     bool stopped;         /* target-role=Stopped */
     bool bound;           /* its memory cannot be saved */

@@ -3,6 +3,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/fail.h"
+#include "base/timeouts.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "elements.h"
@@ -25,17 +26,39 @@ qm__rate_of_storage(uint64_t measured)
     return measured >= SLOW_STORAGE / 4 ? measured : 0;
 }
 
+/* Half of it: moves may share the storage. */
+static uint64_t
+counted_rate(uint64_t rate)
+{
+    uint64_t known = qm__rate_of_storage(rate);
+
+    return known > 0 ? known / 2 : SLOW_STORAGE;
+}
+
+static unsigned
+timeout_for(uint64_t seconds, unsigned least)
+{
+    seconds = (BASE_TIMEOUT + seconds + 9) / 10 * 10;
+    return (unsigned) CLAMP(seconds, least, QM_TIMEOUT_MAX);
+}
+
+/* The agent keeps a fifth of an action's time for its fallback. */
 unsigned
 qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate)
 {
-    /* Half of it: moves may share the storage.  The agent keeps a fifth of an
-     * action's time for its fallback. */
-    uint64_t known = qm__rate_of_storage(rate);
-    uint64_t counted = known > 0 ? known / 2 : SLOW_STORAGE;
-    uint64_t seconds = BASE_TIMEOUT + memory / (counted / 5 * 4) + 1;
+    return timeout_for(memory / (counted_rate(rate) / 5 * 4) + 1, advised);
+}
 
-    seconds = (seconds + 9) / 10 * 10;
-    return (unsigned) CLAMP(seconds, advised, QM_TIMEOUT_MAX);
+/* On slow storage that fifth covers the teardown, because the fallback takes a
+ * minute of it at most.  The teardown gets no more than half of an action. */
+unsigned
+qm__stop_timeout_at(uint64_t memory, int64_t teardown, unsigned advised,
+                    uint64_t rate)
+{
+    uint64_t end = (uint64_t) (teardown / QM_S);
+
+    return timeout_for(end + MAX(end, memory / counted_rate(rate)),
+                       qm__transfer_timeout_at(memory, advised, rate));
 }
 
 static bool

@@ -27,6 +27,11 @@ uint64_t qm__rate_of_storage(uint64_t measured);
 unsigned
 qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate);
 
+/* The timeout of stop and migrate_to, which also end QEMU: that takes @teardown
+ * µs (qm__teardown_time()). */
+unsigned qm__stop_timeout_at(uint64_t memory, int64_t teardown,
+                             unsigned advised, uint64_t rate);
+
 /* Changes the values of @resource in @d that suit the size @from to suit @to.
  * Any other value is an administrator's, and stays.  Pure. */
 bool qm__size_edit(qm_draft *d, const char *resource, qm_vm_size from,

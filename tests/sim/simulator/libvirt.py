@@ -211,6 +211,7 @@ class Libvirt:
 
     def virDomainDestroy(self, call, uuid):
         qemu = self.qemu(uuid)
+        yield from qemu.linger()
         qemu.end(q.DESTROYED)
         yield qemu.process.ended
 

@@ -74,7 +74,7 @@ class Qemu:
         self.state = STARTING
         self.memory = None              # see guest.py
         self.has_run = self.copied = self.aborted = False
-        self.process = self.job = None
+        self.process = self.job = self.gone_at = None
         self.sent = self.job_began = 0
 
     def size(self):
@@ -116,7 +116,16 @@ class Qemu:
         yield lambda: self.process.pid or self.process.ended()
         self.node.set_start_time(self.process.local_pid)
         yield self.process.ended
+        yield from self.linger()
         self.end(FAILED)
+
+    def linger(self):
+        """The kernel frees the guest's memory, and libvirt waits for that."""
+        if self.exists() and self.guest.exit_time:
+            self.guest.halt(self)
+            self.gone_at = (self.gone_at or
+                            self.kernel.now + self.guest.exit_time)
+            yield max(self.gone_at - self.kernel.now, 0)
 
     def end(self, event):
         if not self.exists():

@@ -15,7 +15,7 @@ MS_REMOUNT = 32
 COMMAND_LIMIT, IDLE_LIMIT = 2000, 600   # seconds
 QUIET = 1                               # for quickmigd to react
 DOMAIN = """<domain type='kvm'><name>{name}</name><uuid>{uuid}</uuid>
-<memory unit='KiB'>65536</memory><vcpu>1</vcpu>
+<memory unit='KiB'>{memory}</memory><vcpu>1</vcpu>
 <os><type arch='x86_64' machine='{machine}'>hvm</type></os>
 <features><acpi/></features><devices>
 <disk type='file' device='disk'><driver name='qemu' type='raw' cache='none'/>
@@ -122,13 +122,18 @@ class Steps:
                 "node", "Node", ["verify_interval=0"], [], {"monitor": 600}
             ) + "</clone>")
 
+    memory_kib = 65536
+
+    def do_memory(self, gib):
+        self.memory_kib = int(gib) << 20
+
     def do_files(self, name):
         disk = Path(SHARED, f"{name}.img")
         disk.write_bytes(bytes(1 << 16))
         os.utime(disk, (self.world.kernel.wall,) * 2)
         Path(SHARED, f"{name}.xml").write_text(DOMAIN.format(
             name=name, uuid=uuid.uuid5(uuid.NAMESPACE_DNS, name),
-            machine=MACHINE, disk=disk))
+            machine=MACHINE, disk=disk, memory=self.memory_kib))
         os.mkdir(f"{SHARED}/{name}", 0o700)
         self.world.vms.append(name)
 
@@ -279,6 +284,9 @@ class Steps:
 
     def do_grow(self, name, factor):
         self.world.guest(name).pieces *= int(factor)
+
+    def do_linger(self, name, seconds):
+        self.world.guest(name).exit_time = int(seconds)
 
     def do_slow(self, name, factor):
         self.world.guest(name).slowness = int(factor)
