@@ -53,6 +53,10 @@ dist-hook:
 	tar cf - -T -) | (cd $(distdir) && tar xf -)
 
 # One login to one LUN, step by step, for tests of reservations and barriers.
+check_PROGRAMS += tests/functional/image-tool
+tests_functional_image_tool_SOURCES = tests/functional/image-tool.c
+tests_functional_image_tool_LDADD = src/libqmcore.la
+
 check_PROGRAMS += tests/functional/lun-tool
 tests_functional_lun_tool_SOURCES = tests/functional/lun-tool.c
 tests_functional_lun_tool_LDADD = src/libqmcore.la $(LIBISCSI_LIBS)

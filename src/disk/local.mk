@@ -14,6 +14,10 @@ src_libqmcore_la_SOURCES += \
 	src/disk/image-header.h \
 	src/disk/images.h \
 	src/disk/iscsi/iscsi.c \
+	src/disk/iscsi/lun-server.c \
+	src/disk/iscsi/lun-server.h \
+	src/disk/nbd-proto.c \
+	src/disk/nbd-proto.h \
 	src/disk/network.c \
 	src/disk/rbd/rbd-clients.c \
 	src/disk/rbd/rbd-tool.c \

@@ -9,6 +9,7 @@
 #include "base/secret.h"
 #include "base/strv.h"
 #include "base/url.h"
+#include "iscsi/lun-server.h"
 
 static void
 add_layer(qm_tool_image *image, const char *format)
@@ -105,9 +106,22 @@ qm__tool_image_end_chain(qm_tool_image *image)
     qm__tool_image_set(image, NULL); /* updates its name */
 }
 
+bool
+qm__tool_image_failed(const qm_tool_image *image, GError **error)
+{
+    for (const GSList *s = image->servers; s != NULL; s = s->next) {
+        const GError *why = qm__lun_server_error(s->data);
+
+        if (why != NULL)
+            g_prefix_error(error, "%s; ", why->message);
+    }
+    return false;
+}
+
 void
 qm__tool_image_clear(qm_tool_image *image)
 {
+    g_clear_slist(&image->servers, (GDestroyNotify) qm__lun_server_free);
     for (char **path = image->secret_files; path != NULL && *path != NULL;
          path++)
         (void) unlink(*path);

@@ -15,6 +15,7 @@ typedef struct qm_tool_image {
     char *name;           /* the argument in place of a file name */
     GStrv options;        /* that it needs; may be NULL */
     GStrv secret_files;
+    GSList *servers; /* qm_lun_server: of its layers on LUNs */
     JsonObject *top, *bottom;
 } qm_tool_image;
 
@@ -27,6 +28,9 @@ void qm__tool_image_add_export(qm_tool_image *image, const char *socket,
                                const char *export);
 /* Its last layer has no backing file, whatever its header says. */
 void qm__tool_image_end_chain(qm_tool_image *image);
+/* After a program has failed on it: adds the cause, which NBD cannot convey.
+ * Returns false. */
+bool qm__tool_image_failed(const qm_tool_image *image, GError **error);
 void qm__tool_image_clear(qm_tool_image *image);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_tool_image, qm__tool_image_clear)
 

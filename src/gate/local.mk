@@ -21,8 +21,6 @@ src_gate_libqmgate_la_SOURCES = \
 	src/gate/loop.c \
 	src/gate/loop.h \
 	src/gate/merge.c \
-	src/gate/nbd-proto.c \
-	src/gate/nbd-proto.h \
 	src/gate/nbd.c \
 	src/gate/nbd.h \
 	src/gate/parts.c \

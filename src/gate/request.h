@@ -8,7 +8,7 @@
  * keeps the buffers.  Single-threaded, as everything on the data path.
  */
 #include <sys/uio.h>
-#include "nbd-proto.h"
+#include "disk/nbd-proto.h"
 #include "shared-memory.h"
 
 typedef struct request request;

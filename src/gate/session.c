@@ -81,7 +81,7 @@ log_in(session_job *job, GError **error)
     qm_lun_params params = {
         .portals = portals,
         .avoid = job->order.avoid,
-        .bulk_writes = true,
+        .bulk_writes = !s->read_only,
         .connect_limit = CONNECT_LIMIT,
         .url = &s->url,
         .initiator = s->initiator,

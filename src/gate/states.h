@@ -7,7 +7,7 @@
  * The gate's states as a constant table and a pure function.
  */
 #include "engine/access/iscsi/gate-client.h"
-#include "nbd-proto.h"
+#include "disk/nbd-proto.h"
 
 typedef enum {
     GATE_EVENT_ACQUIRE,      /* asked to take the reservation */

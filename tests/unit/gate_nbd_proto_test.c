@@ -8,7 +8,7 @@
 #include <endian.h>
 #include <string.h>
 #include "unit.h"
-#include "nbd-proto.h"
+#include "disk/nbd-proto.h"
 
 static const nbd_export disk = {
     .size = 1 << 20, .block_size = 512, .trim = true, .fast_zero = true};

@@ -9,6 +9,15 @@
 #include "storage/scsi/reservation.h"
 #include "base/url.h"
 #include "disk/tool-image.h"
+#include "lun-server.h"
+
+static bool
+find_secret(const qm_url *url, const qm_disk_host *host, char **ret,
+            GError **error)
+{
+    return url->user == NULL ||
+           host->secret(host, qm__url_secret_name(url), ret, error);
+}
 
 static bool
 log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
@@ -17,8 +26,7 @@ log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
     qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
     g_autoptr(qm_secret_text) secret = NULL;
 
-    if (url->user != NULL &&
-        !host->secret(host, qm__url_secret_name(url), &secret, error))
+    if (!find_secret(url, host, &secret, error))
         return false;
     params.chap_secret = secret;
     return qm__lun_open(&params, host->deadline, ret_lun, error);
@@ -76,25 +84,22 @@ iscsi_close(qm_open_disk *disk)
     qm__lun_close(disk->handle);
 }
 
-/* QEMU takes one portal, so it gets one that answers. */
 static bool
 iscsi_describe(const qm_disk *layer, const qm_disk_host *host,
                qm_tool_image *image, GError **error)
 {
-    const qm_url *url = layer->url;
-    g_autofree char *number = g_strdup_printf("%d", url->lun);
-    g_autofree char *initiator = NULL;
-    g_autoptr(qm_lun) lun = NULL;
+    g_autoptr(qm_secret_text) secret = NULL;
+    qm_lun_server *server;
 
-    if (!qm__initiator_name(&initiator, error) ||
-        !log_in(url, host, &lun, error))
+    if (!find_secret(layer->url, host, &secret, error) ||
+        !qm__lun_server_start(layer->url, secret, host->deadline, &server,
+                              error))
         return false;
-    qm__tool_image_set(image, "driver", "iscsi", "transport", "tcp", "portal",
-                       qm__lun_ways(lun)[0], "target", url->iqn, "lun", number,
-                       "initiator-name", initiator, "user", url->user, NULL);
-    return url->user == NULL ||
-           qm__tool_image_set_secret(image, "password-secret", host,
-                                     qm__url_secret_name(url), error);
+    image->servers = g_slist_prepend(image->servers, server);
+    qm__tool_image_set(image, "driver", "nbd", "server.type", "unix",
+                       "server.path", qm__lun_server_name(server),
+                       "server.abstract", "on", NULL);
+    return true;
 }
 
 const qm_disk_ops qm__disk_iscsi_ops = {

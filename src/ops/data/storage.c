@@ -139,5 +139,6 @@ qm__storage_write(qm_session *s, const qm_tool_image *from, const qm_disk *to,
                     QM_ARGV("-t", "directsync", "-O", "raw", "-n", "-W",
                             size == 0 ? "--target-is-zero" : NULL));
     return qm__image_convert(s, to->target, from, (const char *const *) options,
-                             image.name, error);
+                             image.name, error) ||
+           qm__tool_image_failed(&image, error);
 }

@@ -145,7 +145,8 @@ qm__image_convert(qm_session *s, const char *target, const qm_tool_image *from,
     qm__strv_extend(&argv, (const char *const *) from->options);
     qm__strv_extend(&argv, options);
     qm__strv_extend(&argv, QM_ARGV(from->name, to));
-    return qm__run_tool(s, doing, (const char *const *) argv, NULL, error);
+    return qm__run_tool(s, doing, (const char *const *) argv, NULL, error) ||
+           qm__tool_image_failed(from, error);
 }
 
 bool

@@ -205,7 +205,7 @@ attempt(login *l, const char *way, int64_t deadline, GError **error)
                      .user = p->url->user,
                      .secret = p->chap_secret},
         .lun = p->url->lun,
-        .bulk_writes = p->bulk_writes && p->nexus == QM_NEXUS_WRITER,
+        .bulk_writes = p->bulk_writes,
         .connect_by = connect_deadline(p, deadline),
         .deadline = deadline,
     };

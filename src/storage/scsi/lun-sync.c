@@ -220,22 +220,40 @@ qm__lun_write(qm_lun *lun, uint64_t offset, const void *buf, size_t length,
 }
 
 static void
-on_flush(void *opaque, const qm_scsi_status *status)
+on_done(void *opaque, const qm_scsi_status *status)
 {
     on_answer(opaque, status, 0);
+}
+
+/* @range: without data; NULL: none. */
+static bool
+run(qm_lun *lun, qm_lun_op op, const char *what, uint64_t offset,
+    struct iovec *range, int64_t deadline, GError **error)
+{
+    answer f = {.done = false};
+
+    if (!qm__lun_submit(lun, op, offset, range, range != NULL, false, on_done,
+                        &f))
+        return qm__lun_lost_error(lun, what, deadline, error);
+    while (!f.done)
+        qm__lun_turn(lun, deadline);
+    if (f.status.result == QM_SCSI_LOST)
+        return qm__lun_lost_error(lun, what, deadline, error);
+    return f.status.result == QM_SCSI_GOOD ||
+           qm__scsi_fail(lun, what, &f.status, error);
+}
+
+bool
+qm__lun_zero(qm_lun *lun, uint64_t offset, size_t length, bool allocated,
+             int64_t deadline, GError **error)
+{
+    return check_range(lun, "zeroing", offset, length, error) &&
+           run(lun, allocated ? QM_LUN_ZERO_KEEP : QM_LUN_ZERO, "zeroing",
+               offset, &(struct iovec){.iov_len = length}, deadline, error);
 }
 
 bool
 qm__lun_flush(qm_lun *lun, int64_t deadline, GError **error)
 {
-    answer f = {.done = false};
-
-    if (!qm__lun_submit(lun, QM_LUN_FLUSH, 0, NULL, 0, false, on_flush, &f))
-        return qm__lun_lost_error(lun, "flushing", deadline, error);
-    while (!f.done)
-        qm__lun_turn(lun, deadline);
-    if (f.status.result == QM_SCSI_LOST)
-        return qm__lun_lost_error(lun, "flushing", deadline, error);
-    return f.status.result == QM_SCSI_GOOD ||
-           qm__scsi_fail(lun, "flushing", &f.status, error);
+    return run(lun, QM_LUN_FLUSH, "flushing", 0, NULL, deadline, error);
 }

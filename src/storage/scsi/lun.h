@@ -28,8 +28,8 @@ typedef struct {
     const char *chap_secret; /* NULL: none */
     qm_nexus nexus;
     uint16_t node_id;      /* WRITER: corosync id, not 0 */
-    bool bulk_writes;      /* WRITER: for a disk or an image; the caller keeps
-                              to qm__lun_max_length() */
+    bool bulk_writes;      /* for a disk or an image; the caller keeps to
+                              qm__lun_max_length() */
     bool reads_only;       /* no command that brings data to the LUN is sent */
     int64_t connect_limit; /* µs for the connection alone, so that a new attempt
                               can follow; 0: as long as there is */
@@ -192,6 +192,9 @@ bool qm__lun_read(qm_lun *lun, uint64_t offset, void *buf, size_t length,
                   int64_t deadline, GError **error);
 bool qm__lun_write(qm_lun *lun, uint64_t offset, const void *buf, size_t length,
                    int64_t deadline, GError **error);
+/* @allocated: a thin LUN keeps the blocks. */
+bool qm__lun_zero(qm_lun *lun, uint64_t offset, size_t length, bool allocated,
+                  int64_t deadline, GError **error);
 bool qm__lun_flush(qm_lun *lun, int64_t deadline, GError **error);
 
 /* This host's initiator name (/etc/iscsi/initiatorname.iscsi). */

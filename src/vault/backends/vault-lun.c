@@ -63,7 +63,7 @@ log_in(lun_backend *b, qm_nexus nexus, int64_t connect_limit, int64_t deadline,
         .chap_secret = b->secret,
         .nexus = nexus,
         .node_id = b->node_id,
-        .bulk_writes = true,
+        .bulk_writes = nexus == QM_NEXUS_WRITER,
         .reads_only = nexus == QM_NEXUS_READER,
         .connect_limit = connect_limit,
     };

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef GATE_NBD_PROTO_H
-#define GATE_NBD_PROTO_H
+#ifndef QM_DISK_NBD_PROTO_H
+#define QM_DISK_NBD_PROTO_H
 
 /*
- * The NBD protocol on the wire, fixed newstyle, as far as the gate speaks it:
+ * The NBD protocol on the wire, fixed newstyle, as far as quickmig speaks it:
  * pure functions on buffers, no sockets, no state.  All numbers on the wire
  * are big endian.
  */
