@@ -21,6 +21,7 @@
 #include "vault/vault-address.h"
 #include "base/share.h"
 #include "events/event-log.h"
+#include "virt/vm-bound.h"
 
 #define CALL    (10 * QM_S)
 #define AT_ONCE 8 /* LUNs looked at in parallel */
@@ -263,6 +264,25 @@ look_at_clock(cli_patient *p)
     p->clock_synchronized = !(t.status & STA_UNSYNC);
 }
 
+bool
+cli_runs_here(const cli_patient *p, const qm_vm_report *look)
+{
+    return look->error == NULL && look->record.state == QM_STATE_RUNNING &&
+           g_strcmp0(look->record.owner.name, p->self) == 0;
+}
+
+/* One QEMU that hangs must not cost a deadline for each VM. */
+static void
+ask_qemus(const cli_patient *p, int64_t deadline)
+{
+    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
+        const qm_vm_report *look = p->looks->pdata[i];
+
+        if (cli_runs_here(p, look) && !qm__passed(deadline))
+            (void) qm__ask_bound(look->target->hypervisor, look->dom, deadline);
+    }
+}
+
 /* A file server that hangs may have blocked libvirtd, too. */
 static void
 ask_libvirt(const qm_op_context *ctx, cli_patient *p)
@@ -273,6 +293,7 @@ ask_libvirt(const qm_op_context *ctx, cli_patient *p)
 
     (void) qm__inventory_read(ctx->connect, true, deadline, &p->host,
                               &p->host_error);
+    ask_qemus(p, MIN(deadline, qm__deadline_in(CALL)));
 }
 
 void

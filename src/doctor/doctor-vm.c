@@ -93,6 +93,15 @@ warn_not_migratable(cli_examination *x, const char *id, const char *why)
             id, id));
 }
 
+/* protect configures a VM so if its QEMU blocks migration, and only that VM's
+ * node can ask. */
+static bool
+may_be_blocked(const cli_patient *p, const qm_vm_report *look)
+{
+    return look != NULL && !cli_runs_here(p, look) &&
+           qm__vm_params(look->target)->stop_action != QM_STOP_SAVE;
+}
+
 void
 cli_check_allow_migrate(cli_examination *x, const qm_cib_rsc *n)
 {
@@ -104,7 +113,8 @@ cli_check_allow_migrate(cli_examination *x, const qm_cib_rsc *n)
 
     if (allowed && bound != NULL)
         warn_not_migratable(x, n->id, bound);
-    if (!allowed && bound == NULL && !cli_moves_along(p, n->id))
+    if (!allowed && bound == NULL && !cli_moves_along(p, n->id) &&
+        !(value != NULL && may_be_blocked(p, look)))
         cli_find(x, CLI_ERROR, n->id,
                  g_strdup("allow-migrate is not true: it is stopped and "
                           "started instead of moved"),

@@ -170,6 +170,7 @@ void cli_patient_sbd(cli_sbd *s);
 void cli_sbd_clear(cli_sbd *s);
 /* doctor-load.c: likewise */
 void cli_patient_workers(cli_patient *p);
+bool cli_runs_here(const cli_patient *p, const qm_vm_report *look);
 void cli_patient_clear(cli_patient *p);
 
 typedef struct {

@@ -4,11 +4,17 @@
  * Guests whose memory stays where it is: part of their state is in a device of
  * the host, nobody but the processor can read it, or QEMU refuses.  They can be
  * shut down and booted elsewhere.
+ *
+ * This file has what cannot be asked (virt/vm-bound.h): libvirt's own refusals,
+ * what fails only at the destination, and the usual cases for a VM that is off.
  */
 #include "config.h"
+#include "base/strv.h"
 #include "base/timeouts.h"
 #include "domxml-internal.h"
 
+/* The guest unplugs it for a migration, and uses its virtio NIC meanwhile. */
+#define TEAMED "teaming/@type='transient'"
 #define NEEDS_FREQUENCY                                                        \
     " without a TSC frequency: with <timer name='tsc' frequency='HZ'/> in "    \
     "its <clock> it can"
@@ -38,6 +44,9 @@ look_inside(const xmlNode *device)
     if (qm__walk_is(device, "disk") &&
         qm__walk_child(device, "transient") != NULL)
         return "<transient/>: libvirt does not save changes to such a disk";
+    if (qm__xml_matches(device, "self::disk/target[@bus='nvme'] | "
+                                "self::controller[@type='nvme']"))
+        return "an emulated NVMe controller: QEMU cannot save its state";
     if (qm__walk_is(device, "shmem") && !qm__walk_has(device, "role", "master"))
         return "<shmem>: memory of other guests, too, unless role='master'";
     if (qm__walk_is(device, "video") &&
@@ -118,8 +127,8 @@ check_cpu(const xmlNode *root)
     return NULL;
 }
 
-char *
-qm__domxml_bound(const xmlNode *root)
+static char *
+find_bound(const xmlNode *root)
 {
     const xmlNode *list = qm__walk_child(root, "devices");
     char *why = NULL;
@@ -129,20 +138,46 @@ qm__domxml_bound(const xmlNode *root)
     why = g_strdup(check_cpu(root));
     for (const xmlNode *n = list != NULL ? list->children : NULL;
          n != NULL && why == NULL; n = n->next)
-        if (n->type == XML_ELEMENT_NODE)
+        if (n->type == XML_ELEMENT_NODE &&
+            !qm__xml_matches(n, "self::*[" TEAMED "]"))
             why = look_at(n);
     return why;
 }
 
 /* These devices pin the guest's memory. */
-int64_t
-qm__domxml_teardown(const xmlNode *list, uint64_t memory)
+static int64_t
+teardown_of(const xmlNode *list, uint64_t memory)
 {
-    g_autoptr(GPtrArray) pinning =
-        qm__xml_select(list, "hostdev[@type='pci' or @type='mdev'] | "
-                             "disk[@type='nvme' or @type='vhostvdpa'] | "
-                             "interface[@type='hostdev' or @type='vdpa' or "
-                             "teaming/@type='transient']");
+    g_autoptr(GPtrArray) pinning = qm__xml_select(
+        list, "hostdev[@type='pci' or @type='mdev'] | "
+              "disk[@type='nvme' or @type='vhostvdpa'] | "
+              "interface[@type='hostdev' or @type='vdpa' or " TEAMED "]");
 
     return qm__teardown_time(memory, pinning->len);
+}
+
+void
+qm__domxml_read_bound(qm_domxml *d, const xmlNode *root)
+{
+    const xmlNode *list = qm__walk_child(root, "devices");
+    g_autoptr(GPtrArray) sources = qm__xml_select(
+        list, "interface[@type='network'][not(" TEAMED ")]/source[@network]");
+
+    d->bound = find_bound(root);
+    d->teamed = qm__xml_matches(list, "*[" TEAMED "]");
+    d->teardown = teardown_of(list, d->memory);
+    for (guint i = 0; i < sources->len; i++) {
+        g_autofree char *name = qm__walk_get(sources->pdata[i], "network");
+
+        qm__strv_append(&d->networks, name);
+    }
+}
+
+const char *
+qm__domxml_why_unsaved(const qm_domxml *d)
+{
+    return d->bound == NULL && d->teamed
+               ? "<teaming type='transient'>: a paused guest cannot release "
+                 "its NIC"
+               : d->bound;
 }

@@ -22,10 +22,9 @@ bool qm__xml_uuid(const char *text, uint8_t *ret_uuid);
 /* "2", "GiB", as libvirt takes them.  @unit NULL: KiB. */
 bool qm__xml_size(const char *text, const char *unit, uint64_t *ret_bytes);
 
-/* Why the memory of a guest with such devices cannot be saved, for people;
- * NULL: it can.  The caller frees. */
-char *qm__domxml_bound(const xmlNode *root);
-int64_t qm__domxml_teardown(const xmlNode *list, uint64_t memory);
+/* Sets what ties @d to its host: bound, teamed, networks and teardown.  Its
+ * memory has been read. */
+void qm__domxml_read_bound(qm_domxml *d, const xmlNode *root);
 
 /* All of it, with what stands beside the root, as its owner wrote it: in UTF-8,
  * without an XML declaration.  The caller frees. */

@@ -27,6 +27,7 @@ qm__domxml_free(qm_domxml *d)
     g_free(d->type);
     g_free(d->first_disk);
     g_free(d->bound);
+    g_strfreev(d->networks);
     g_clear_pointer(&d->disks, g_ptr_array_unref);
     g_clear_pointer(&d->devices, g_ptr_array_unref);
     g_free(d);
@@ -272,8 +273,7 @@ read_domain(qm_domxml *d, xmlNodePtr root, GError **error)
     /* libvirt takes the disks of all of them. */
     if (qm__xml_next(devices) != NULL)
         return qm__domxml_invalid(error, "several <devices> elements");
-    d->bound = qm__domxml_bound(root);
-    d->teardown = qm__domxml_teardown(devices, d->memory);
+    qm__domxml_read_bound(d, root);
     return read_devices(d, devices, error);
 }
 

@@ -28,7 +28,11 @@ typedef struct qm_domxml {
     bool has_agent;     /* a channel for the QEMU guest agent */
     bool has_tpm;       /* an emulated one */
     int64_t teardown;   /* see qm__teardown_time() */
-    char *bound;        /* why its memory cannot be saved; NULL: it can */
+    char *bound;        /* why its memory cannot be saved; NULL: it can.  See
+                           also qm__ask_bound(). */
+    bool teamed;        /* the guest has to run, to release a failover NIC,
+                           when a copy of its memory begins */
+    GStrv networks;     /* libvirt's, of its other NICs; may be NULL */
 } qm_domxml;
 
 /* INVALID: does not parse, is not a domain, names no disk, two disks on one
@@ -36,6 +40,9 @@ typedef struct qm_domxml {
 bool qm__domxml_parse(const char *xml, qm_domxml **ret, GError **error);
 void qm__domxml_free(qm_domxml *d);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_domxml, qm__domxml_free)
+
+/* Why its memory cannot be saved while the guest is paused; NULL: it can. */
+const char *qm__domxml_why_unsaved(const qm_domxml *d);
 
 /* As it is to be started: rewrites every gated disk to NBD on its gate's socket
  * (qm__gate_socket()), with reconnect, and error policies `stop` unless the

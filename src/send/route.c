@@ -17,6 +17,7 @@
 #include "target-host.h"
 #include "travel-xml.h"
 #include "volume.h"
+#include "virt/vm-bound.h"
 
 #define LOOK (60 * QM_S)
 
@@ -195,8 +196,11 @@ read_vm(send_job *job, virDomainPtr domain, int state, const char *xml,
     send_note *note = job->note;
     int autostart = 0;
 
-    if (!qm__domxml_parse(xml, &dom, error) ||
-        !send_xml_disks(xml, note->disks, error) ||
+    if (!qm__domxml_parse(xml, &dom, error))
+        return false;
+    if (!job->off)
+        (void) qm__ask_bound(job->here->uri, dom, qm__op_deadline(job->ctx));
+    if (!send_xml_disks(xml, note->disks, error) ||
         !check_state(job, domain, state, dom, error) ||
         (job->off && !add_firmware(job, xml, error)))
         return false;

@@ -50,6 +50,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/vm-agent.c \
 	src/virt/vm-block.c \
 	src/virt/vm-block.h \
+	src/virt/vm-bound.c \
+	src/virt/vm-bound.h \
 	src/virt/vm-busy.c \
 	src/virt/vm-busy.h \
 	src/virt/vm-call.c \

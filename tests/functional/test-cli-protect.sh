@@ -33,6 +33,10 @@ disk=${disk/$IQN/$TARGET}
 file="<disk type='file'><source file='/run/disk.img'/><target dev='vda'/></disk>"
 hostdev="$disk<hostdev mode='subsystem' type='pci'><source>
     <address domain='0' bus='0' slot='1' function='0'/></source></hostdev>"
+pooled="<interface type='network'><source network='vfs'/></interface>"
+teamed="<interface type='bridge'><source bridge='br0'/><model type='virtio'/>
+    <teaming type='persistent'/><alias name='ua-net'/></interface>
+    ${pooled/<source/<teaming type=\'transient\' persistent=\'ua-net\'/><source}"
 cat >node.xml <<XML
 <node>
   <cpu><nodes>1</nodes><sockets>1</sockets><cores>4</cores><threads>1</threads>
@@ -42,6 +46,9 @@ $(domain web "$UUID_A" 5 "$disk")
 $(domain busy "$UUID_B" 1 "$disk")
 $(domain local 33333333-3333-4333-8333-333333333333 5 "$file")
 $(domain bound 44444444-4444-4444-8444-444444444444 5 "$hostdev")
+$(domain pooled 55555555-5555-4555-8555-555555555555 5 "$disk$pooled")
+$(domain teamed 66666666-6666-4666-8666-666666666666 5 "$disk$teamed")
+  <network><name>vfs</name><forward mode='hostdev'><pf dev='eth9'/></forward></network>
 </node>
 XML
 URI=test:///run/node.xml
@@ -90,6 +97,12 @@ expect 0 protect bound --vault "$VAULT" --dry-run
 grep -q "RESTARTS ONLY.*hostdev type='pci'" err || fail "$(cat err)"
 grep -q "stop_action=shutdown" out || fail "$(cat out)"
 grep -q "allow-migrate=false" out || fail "$(cat out)"
+expect 0 protect pooled --vault "$VAULT" --dry-run
+grep -q "RESTARTS ONLY.*network vfs.*SR-IOV" err || fail "$(cat err)"
+grep -q "allow-migrate=false" out || fail "$(cat out)"
+expect 0 protect teamed --vault "$VAULT" --dry-run
+grep -q "stop_action=shutdown" out || fail "$(cat out)"
+grep -q "allow-migrate=true" out || fail "$(cat out)"
 [[ $(state) == "$before" ]] ||
     fail "something has changed"
 

@@ -34,6 +34,11 @@ remember
 step "what speaks against it"
 refused "is this host" n1 n1
 refused "no storage pool nowhere" n1 n2 --pool nowhere
+on n1 qemu-img create -q -f vmdk /run/blocker.vmdk 1M
+on n1 chmod 644 /run/blocker.vmdk
+virsh_on n1 qemu-monitor-command vm1 --hmp drive_add 0 if=none,id=b,readonly=on,file=/run/blocker.vmdk
+refused "cannot be saved: QEMU: .*vmdk" n1 n2 --dry-run
+virsh_on n1 qemu-monitor-command vm1 --hmp drive_del b
 on n2 mkdir -p $IMAGES
 on n2 touch $IMAGES/vm1.img
 refused "has a file $IMAGES/vm1.img already" n1 n2 # seen when it begins

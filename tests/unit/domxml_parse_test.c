@@ -283,6 +283,7 @@ test_accepted(void **state)
     "<features><hyperv mode='" mode "'>" features "</hyperv></features>"
 #define REENLIGHTEN(state) "<reenlightenment state='" state "'/>"
 #define TSC                "<clock><timer name='tsc' frequency='2600000000'/></clock>"
+#define TEAMING            "<teaming type='transient' persistent='ua-net'/>"
 #define PLAIN              "<devices>" FILE_DISK "</devices></domain>"
 
 /* Started anywhere, but never with its memory. */
@@ -297,6 +298,13 @@ test_bound(void **state)
         {DOMAIN(FILE_DISK "<hostdev mode='subsystem' type='pci'/>"), "'pci'"},
         {DOMAIN(FILE_DISK "<hostdev mode='subsystem' type='mdev'/>"), "'mdev'"},
         {DOMAIN(FILE_DISK "<interface type='hostdev'/>"), "'hostdev'"},
+        {DOMAIN(FILE_DISK "<interface type='hostdev'>" TEAMING "</interface>"),
+         NULL},
+        {DOMAIN(FILE_DISK "<hostdev type='pci'>" TEAMING "</hostdev>"), NULL},
+        {DOMAIN(FILE_DISK "<controller type='nvme'/>"), "NVMe"},
+        {DOMAIN("<disk type='file'><source file='/a'/>"
+                "<target dev='nvme0n1' bus='nvme'/></disk>"),
+         "NVMe"},
         {DOMAIN(FILE_DISK "<interface type='vdpa'/>"), "'vdpa'"},
         {DOMAIN(FILE_DISK "<interface type='bridge'/>"), NULL},
         {DOMAIN(FILE_DISK "<filesystem type='mount'/>"), "<filesystem>"},
@@ -347,6 +355,11 @@ test_bound(void **state)
             assert_null(d->bound);
         else
             assert_non_null(strstr(d->bound, cases[i].why));
+        assert_int_equal(d->teamed, strstr(cases[i].xml, TEAMING) != NULL);
+        assert_int_equal(qm__domxml_why_unsaved(d) != NULL,
+                         d->teamed || cases[i].why != NULL);
+        if (d->teamed || strstr(cases[i].xml, "type='pci'") != NULL)
+            assert_true(d->teardown > 0);
     }
 }
 

@@ -339,6 +339,16 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     return ok;
 }
 
+/* QEMU would wait for the paused guest until the deadline. */
+static bool
+can_unplug(const qm_engine *e, GError **error)
+{
+    return !e->dom->teamed || e->copy != QM_COPY_PAUSED ||
+           qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "its memory cannot be saved: %s",
+                    qm__domxml_why_unsaved(e->dom));
+}
+
 bool
 qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
                 GError **error)
@@ -353,6 +363,7 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
 
     /* Without the key nothing is begun: never in the clear instead. */
     if (!qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error) ||
+        !can_unplug(e, error) ||
         !qm__engine_see_pause(e, &figures.suspended, error) ||
         !qm__engine_transition(e, QM_EVENT_MOVE, &figures, deadline, &d, error))
         return false;

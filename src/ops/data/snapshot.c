@@ -17,6 +17,7 @@
 #include "engine/action/idle-copy.h"
 #include "virt/vm-checkpoints.h"
 #include "storage-snapshots.h"
+#include "virt/vm-bound.h"
 
 #define SNAPSHOTS_MAX 32
 #define ALTERNATIVE                                                            \
@@ -40,7 +41,9 @@ must_be_external(const qm_session *s, bool no_memory)
     return external ||
            (s->running &&
             (no_memory || !qm__domxml_parse(s->definition, &dom, NULL) ||
-             dom->bound != NULL));
+             qm__domxml_why_unsaved(dom) != NULL ||
+             qm__ask_bound(s->local.target->hypervisor, dom,
+                           qm__op_deadline(s->ctx))));
 }
 
 static bool

@@ -69,7 +69,7 @@ qm__handover_plan(const qm_op_context *ctx, const qm_handover_guest *g,
         (g->leaves || may_enter(ctx, live, g->dry_run));
     if (ret->in_place && g->reserves)
         ret->expected_pause_us = (uint64_t) RESERVE_TIME * g->dom->devices->len;
-    else if (!ret->in_place && g->dom->bound == NULL)
+    else if (!ret->in_place && qm__domxml_why_unsaved(g->dom) == NULL)
         ret->expected_pause_us = restart_pause(ctx, g);
     return true;
 }

@@ -100,7 +100,7 @@ is_given(const qm_vm_config *p, const char *name)
            (p->unfenced && strcmp(name, "allow_unfenced") == 0) ||
            (p->reserve && strcmp(name, "reserve_disks") == 0) ||
            (p->checks.health_chosen && strcmp(name, "health_check") == 0) ||
-           (p->bound && strcmp(name, "stop_action") == 0);
+           ((p->bound || p->teamed) && strcmp(name, "stop_action") == 0);
 }
 
 /* Values under a rule differ between nodes, and are not restored. */

@@ -50,7 +50,7 @@ list_steps(const qm_protect_result *p)
     if (handover != NULL)
         add(steps, "%s", handover);
     else if (p->defined & QM_DEFINED_ACTIVE)
-        add(steps, p->request->restart || p->dom->bound != NULL
+        add(steps, p->request->restart || qm__domxml_why_unsaved(p->dom) != NULL
                        ? "shut the guest down"
                        : "save the guest");
     if (qm__has_firmware_state(p->xml))

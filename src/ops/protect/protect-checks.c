@@ -18,6 +18,7 @@
 #include "protect-running.h"
 #include "ops/check/weak-locks.h"
 #include "vault/vault-storage.h"
+#include "virt/vm-bound.h"
 
 typedef qm_protect_result protection;
 
@@ -208,7 +209,7 @@ plan_handover(protection *p, GError **error)
     if (!p->request->stopped &&
         !qm__handover_plan(p->ctx, &guest, &p->handover, error))
         return false;
-    if (p->handover.in_place || p->dom->bound == NULL)
+    if (p->handover.in_place || qm__domxml_why_unsaved(p->dom) == NULL)
         return true;
     if (p->request->dry_run) {
         qm__op_warn(p->ctx, "%s runs and has to be restarted once: --restart",
@@ -219,7 +220,7 @@ plan_handover(protection *p, GError **error)
         error,
         "%s runs, cannot be saved (%s), and has to be restarted once: "
         "--restart shuts it down and lets the cluster start it",
-        name, p->dom->bound);
+        name, qm__domxml_why_unsaved(p->dom));
 }
 
 /* An existing vault of this VM is reused if the VM is off. */
@@ -305,6 +306,12 @@ make_plan(protection *p, GError **error)
                                    p->dom->memory, p->request->stopped,
                                    &p->plan, error)))
         return false;
+    if (qm__ask_bound(p->ctx->connect, p->dom, qm__op_deadline(p->ctx))) {
+        g_autofree char *text = qm__restart_only_text(p->dom->bound);
+
+        qm__op_warn(p->ctx, "%s", text);
+    }
+    p->plan->teamed = p->dom->teamed;
     p->plan->teardown = p->dom->teardown;
     p->plan->bound = p->dom->bound != NULL;
     p->plan->reserve = qm__attached_disks_reservable(cib, p->dom);

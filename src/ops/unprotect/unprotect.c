@@ -29,6 +29,7 @@
 #include "ops/handover/snapshot-transfer.h"
 #include "engine/access/iscsi/reserved.h"
 #include "ops/remote/holder.h"
+#include "virt/vm-bound.h"
 
 typedef qm_unprotect_result removal;
 
@@ -215,13 +216,16 @@ plan_handover(removal *r, GError **error)
     if (state == QM_VM_NONE)
         return true;
     guest.vm = vm;
+    (void) qm__ask_bound(r->target->hypervisor, r->dom,
+                         qm__op_deadline(r->ctx));
     return qm__handover_plan(r->ctx, &guest, &r->handover, error) &&
-           (r->handover.in_place || r->held || r->dom->bound == NULL ||
+           (r->handover.in_place || r->held ||
+            qm__domxml_why_unsaved(r->dom) == NULL ||
             qm__refuse(error,
                        "%s cannot be saved (%s), and has to be restarted "
                        "once: --restart shuts it down and lets libvirt "
                        "start it here",
-                       r->info.name, r->dom->bound));
+                       r->info.name, qm__domxml_why_unsaved(r->dom)));
 }
 
 static bool

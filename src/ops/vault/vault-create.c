@@ -23,6 +23,7 @@
 #include "ops/resource/resource-plan.h"
 #include "vault/vault-storage.h"
 #include "base/share.h"
+#include "virt/vm-bound.h"
 
 void
 qm__vault_create_result_clear(qm_vault_create_result *c)
@@ -147,6 +148,7 @@ prepare(const qm_op_context *ctx, const qm_vault_create_request *request,
         !qm__preflight_size(ctx, request->preflight, c->dom, c->url,
                             &size_warning, error))
         return false;
+    (void) qm__ask_bound(ctx->connect, c->dom, qm__op_deadline(ctx));
     if (!qm__preflight_disks(ctx, request->preflight, c->dom, c->url,
                              &c->checks, error)) {
         g_free(size_warning);
@@ -187,6 +189,7 @@ make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
                       .hypervisor = ctx->connect,
                       .memory = c->dom->memory,
                       .teardown = c->dom->teardown,
+                      .teamed = c->dom->teamed,
                       .bound = c->dom->bound != NULL,
                       .reserve = c->reserve};
 

@@ -84,7 +84,8 @@ parameters(const qm_vm_config *p)
     add_parameter(pairs, "hypervisor", p->hypervisor);
     add_parameter(pairs, "allow_unfenced", p->unfenced ? "true" : NULL);
     add_parameter(pairs, "reserve_disks", p->reserve ? "true" : NULL);
-    add_parameter(pairs, "stop_action", p->bound ? "shutdown" : NULL);
+    add_parameter(pairs, "stop_action",
+                  p->bound || p->teamed ? "shutdown" : NULL);
     add_parameters(pairs, p->chosen);
     add_parameters(pairs, p->more);
     add_parameter(pairs, "protect_networks",

@@ -53,6 +53,7 @@ typedef struct {
     unsigned start, stop; /* timeouts of actions that copy memory, seconds */
     bool stopped;         /* target-role=Stopped */
     bool bound;           /* its memory cannot be saved */
+    bool teamed;          /* … or only by a live migration */
     bool unfenced;        /* allow_unfenced=true */
     bool reserve;         /* reserve_disks=true */
     bool stickiness;      /* set resource-stickiness */

@@ -24,6 +24,7 @@ class Guest:
         self.pieces = 8                 # of memory: more than a pipe holds
         self.slowness = 1               # of copies and shutdowns
         self.exit_time = 0              # of its QEMU, seconds
+        self.blockers = []              # of migration, as QEMU lists them
 
     def place(self):
         return self.runs_in.node.name if self.runs_in else None

@@ -171,8 +171,10 @@ class Libvirt:
 
     def virDomainQemuMonitorCommand(self, call, uuid, command):
         status = "running" if self.qemu(uuid).runs() else "paused"
+        blockers = self.qemu(uuid).guest.blockers
         answers = {"query-status": {"status": status}, "query-yank": [],
-                   "query-named-block-nodes": []}
+                   "query-named-block-nodes": [],
+                   "query-migrate": {"blocked-reasons": blockers}}
         name = command.startswith("{") and json.loads(command)["execute"]
         return [json.dumps({"return": answers[name]} if name in answers else
                            {"error": {"class": "CommandNotFound"}})]

@@ -285,6 +285,9 @@ class Steps:
     def do_grow(self, name, factor):
         self.world.guest(name).pieces *= int(factor)
 
+    def do_block(self, name, reason):
+        self.world.guest(name).blockers.append(reason)
+
     def do_linger(self, name, seconds):
         self.world.guest(name).exit_time = int(seconds)
 

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Only QEMU knows all of its migration blockers: they depend on its version,
+ * the host's hardware, image formats, and options that libvirt passes through.
+ */
+#include "config.h"
+#include "base/json-walk.h"
+#include "base/xml-query.h"
+#include "agent-reply.h"
+#include "vm-bound.h"
+#include "vm-internal.h"
+
+#define QUERY "{\"execute\":\"query-migrate\"}"
+
+static bool
+run_ask_qemu(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(JsonParser) parser = json_parser_new();
+    g_autofree char *reply =
+        qm__vm_monitor(vm, args->domain, QUERY, "querying its QEMU", error);
+    JsonNode *first;
+
+    if (reply == NULL)
+        return false;
+    first = qm__json_element(
+        qm__json_member(qm__reply_result(parser, reply), "blocked-reasons"), 0);
+    if (first != NULL && json_node_get_value_type(first) == G_TYPE_STRING)
+        args->out = g_strconcat("QEMU: ", json_node_get_string(first), NULL);
+    return true;
+}
+
+static bool
+run_ask_network(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
+                GError **error)
+{
+    g_autoptr(virNetwork) network = virNetworkLookupByName(conn, args->in);
+    g_autofree char *xml =
+        network != NULL ? virNetworkGetXMLDesc(network, 0) : NULL;
+    g_autofree char *mode = qm__xml_query(xml, "/network/forward/@mode");
+
+    if (g_strcmp0(mode, "hostdev") == 0)
+        args->out = g_strdup_printf(
+            "network %s: a pool of SR-IOV devices of the host", args->in);
+    return true;
+}
+
+bool
+qm__ask_bound(const char *uri, qm_domxml *dom, int64_t deadline)
+{
+    static const qm__vm_op network = {"reading a network", run_ask_network, 0};
+    static const qm__vm_op qemu = {"querying its QEMU", run_ask_qemu,
+                                   QM_CALL_IF_DOMAIN};
+    g_autoptr(qm_vm) vm = NULL;
+    char *why = NULL;
+
+    if (dom->bound != NULL || !qm__vm_open(uri, dom->uuid, deadline, &vm, NULL))
+        return false;
+    for (char **n = dom->networks; n != NULL && *n != NULL && why == NULL; n++)
+        (void) qm__vm_query(vm, &network, *n, deadline, &why, NULL, NULL);
+    if (why == NULL) /* it fails for a VM that is off */
+        (void) qm__vm_query(vm, &qemu, NULL, deadline, &why, NULL, NULL);
+    dom->bound = why;
+    return why != NULL;
+}
