@@ -118,6 +118,7 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, usage),
     OF(qm_job, FIELD_U32, qemu),
     OF(qm_job, FIELD_U32, resets),
+    OF(qm_job, FIELD_U64, versions),
 };
 
 static const field offer_fields[] = {

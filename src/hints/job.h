@@ -23,7 +23,8 @@ typedef enum {
     QM_PHASE_COPY,      /* guest runs, its memory is streamed or followed */
     QM_PHASE_WAIT,      /* pre-copied; waits for Pacemaker's migrate_to */
     QM_PHASE_PAUSED,    /* guest paused, the last part is on its way */
-    QM_PHASE_LOADED,    /* target: QEMU has the whole image */
+    QM_PHASE_LOADED,    /* target: QEMU has the whole image; source: all of it
+                           is written, and the target is to load it first */
     QM_PHASE_COMMITTED, /* source: the image is durable, it is the VM now */
     QM_PHASE_TAKEOVER,  /* target: takes vault and disks */
     QM_PHASE_DONE,
@@ -73,6 +74,7 @@ typedef struct {
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */
+    uint64_t versions;   /* target: see qm__vm_versions() */
     uint64_t rate;       /* bytes/s */
     uint64_t dirty_rate; /* bytes/s */
     uint32_t expected_pause_ms;

@@ -78,6 +78,17 @@ qm__fifo_close(qm_fifo *fifo)
 }
 
 void
+qm__fifo_end(qm_fifo *fifo)
+{
+    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+    if (nothing < 0)
+        return; /* then it ends when it is closed */
+    (void) dup3(nothing, fifo->fd, O_CLOEXEC);
+    (void) close(nothing);
+}
+
+void
 qm__fifo_release(const char *path)
 {
     /* Both ends for a moment: whoever waits for a partner goes on. */

@@ -53,6 +53,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_fifo, qm__fifo_free)
 const char *qm__fifo_path(const qm_fifo *fifo); /* for libvirt */
 /* Our end, non-blocking; -1 while not open. */
 int qm__fifo_fd(const qm_fifo *fifo);
+/* RESTORE: ends the stream, but keeps the descriptor's number for those who
+ * still have it.  Their writes fail. */
+void qm__fifo_end(qm_fifo *fifo);
 /* Ends the stream that we write; the FIFO can only be freed then. */
 void qm__fifo_close(qm_fifo *fifo);
 

@@ -11,7 +11,8 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 
-#define QM_ANY_EPOCH (-1)
+#define QM_ANY_EPOCH  (-1)
+#define QM_PATCH_TOOL "/usr/sbin/cibadmin" /* changes with Pacemaker */
 
 /* Applies the difference between two copies of the CIB, so that concurrent
  * changes by others are kept.  CONFLICT: the configuration is no longer that of

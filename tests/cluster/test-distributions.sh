@@ -56,6 +56,29 @@ upgrade() { # NODE
     move vm2 "$1"
 }
 
+# QEMU 11.1 may refuse the state of a virtio disk with smaller queues from 10.0.
+portable_vm() { # NAME lun|file PARAMETER...
+    vm_create "$@"
+    sed -i "s/<driver name='qemu'/& queue_size='1024'/" "$QM_LAB_DIR/$1.xml"
+    on n1 quickmig vault edit "$1" --xml "$QM_LAB_DIR/$1.xml"
+}
+
+# Whether or not the new QEMU takes it.
+keeps_memory() { # VM NODE
+    local out=$QM_LAB_DIR/out
+    say "$1 has the default queues"
+    if on "$2" quickmig move "$1" "$2" >"$out" 2>&1; then
+        vm_wait_node "$1" "$2"
+    else
+        grep 'versions of libvirt or QEMU differ.*load of migration failed' "$out" ||
+            die "no reason: $(<"$out")"
+    fi
+    cluster_idle
+    vm_same_boot "$1"
+    ask_cluster crm_resource -r "$1" --meta -p target-role -v Stopped
+    cluster_idle
+}
+
 # n1 is new, the others are old.
 there_and_back() {
     local out=$QM_LAB_DIR/out
@@ -117,13 +140,15 @@ LAB_UP_OPTIONS=(--release "$OLD")
 QM_DEST=$(dest_of "$OLD") cluster_up 3
 node_daemons_up
 direct_up
-vm_create vm1 lun "migration_uri=$MIGRATION_URI" mode=live
-vm_create vm2 file "migration_uri=$MIGRATION_URI" mode=direct
-for vm in $VMS; do
+portable_vm vm1 lun "migration_uri=$MIGRATION_URI" mode=live
+portable_vm vm2 file "migration_uri=$MIGRATION_URI" mode=direct
+vm_create plain file stop_action=poweroff
+for vm in $VMS plain; do
     vm_start "$vm"
     vm_remember "$vm"
 done
 upgrade n1
+keeps_memory plain n1
 there_and_back
 upgrade n2
 upgrade n3

@@ -30,11 +30,12 @@ is_healthy() { # NODE
     [[ $(on "$1" virsh -q list --all --name) != *quickmig-* ]] || die "a scratch domain is left"
 }
 
-# The destination's libvirt reads so many MiB before it starts QEMU.
-buffer() { # NODE MIB
+# The destination's libvirt reads so many MiB before it starts QEMU.  "refuse": QEMU
+# fails at a device's state.  NEWER is added to QEMU's version.
+buffer() { # NODE MIB|refuse [NEWER]
     local which=2 # libvirt opens the FIFO twice since 11.2
     printf '%s\n' 11.2 "$(on "$1" virsh --version)" | sort -CV || which=1
-    on "$1" sh -c "echo $2 $which >/run/buffered-restore"
+    on "$1" sh -c "echo ${2/refuse/-1} $which ${3:-0} >/run/buffered-restore"
     lab libvirtd "$1" stop
     on "$1" env "LD_PRELOAD=$QM_BUILD/tests/cluster/.libs/buffered-restore.so" \
         libvirtd -d -p /run/libvirtd.pid
@@ -115,6 +116,21 @@ no_overlap() {
     buffer "$TO" 0
 }
 
+other_version() {
+    say "another QEMU refuses the end of the state"
+    choose
+    buffer "$TO" refuse 10
+    is_refused move || die "it has moved"
+    has "versions of libvirt or QEMU differ.*load of migration failed"
+    cluster_idle
+    [[ $(vm_node vm1) == "$FROM" ]] || die "vm1 has left $FROM"
+    vm_same_boot vm1
+    say "another QEMU takes it"
+    buffer "$TO" 0 10
+    arrives
+    buffer "$TO" 0
+}
+
 exact_patches() {
     say "Pacemaker wants both versions in a patch"
     choose
@@ -156,7 +172,7 @@ node_daemons_up
 vm_create vm1 lun mode=live stop_action=poweroff -- --live-safe
 vm_start vm1
 vm_remember vm1
-[[ $# -gt 0 ]] || read -ra steps <<<"no_overlap exact_patches $(with_all echo larger_buffer slow_start unattended)"
+[[ $# -gt 0 ]] || read -ra steps <<<"no_overlap other_version exact_patches $(with_all echo larger_buffer slow_start unattended)"
 for step in "$@" "${steps[@]}"; do
     "$step"
 done

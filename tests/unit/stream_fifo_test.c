@@ -380,12 +380,12 @@ has_padded_head(int fd, const uint8_t *image, size_t beginning)
            memcmp(block, expected, BLOCK) == 0;
 }
 
-/* As libvirt 12 restores: header and XML; then all of it, from the start and in
- * blocks.  Ends with 0 when all came, 1 when the second time is cut short, 2
- * when the first is. */
+/* As libvirt restores: 9.0 in one go, 12 the beginning and then all in blocks.
+ * Ends with 0 when all came, 1 when it is cut short, 2 when the beginning is.
+ */
 static void
-restore_as_new_libvirt(const char *path, const uint8_t *image, size_t length,
-                       size_t beginning)
+restore_as_libvirt(const char *path, bool twice, const uint8_t *image,
+                   size_t length, size_t beginning)
 {
     g_autofree uint8_t *buf = g_malloc(length + 1);
     size_t rest = length - beginning;
@@ -393,26 +393,12 @@ restore_as_new_libvirt(const char *path, const uint8_t *image, size_t length,
 
     if (get(fd, buf, beginning) < beginning)
         leave(2);
-    close(fd);
-    g_usleep(20000); /* it parses the XML */
-    fd = open(path, O_RDONLY);
-    leave(fd < 0 || !has_padded_head(fd, image, beginning) ||
-          get(fd, buf, rest) < rest ||
-          memcmp(buf, image + beginning, rest) != 0 || get(fd, buf, 1) != 0);
-}
-
-/* The same in one go, as libvirt 9.0 does it. */
-static void
-restore_as_old_libvirt(const char *path, const uint8_t *image, size_t length,
-                       size_t beginning)
-{
-    g_autofree uint8_t *buf = g_malloc(length + 1);
-    int fd = open(path, O_RDONLY);
-
-    if (get(fd, buf, beginning) < beginning)
-        leave(2);
-    g_usleep(20000); /* it starts QEMU */
-    leave(get(fd, buf + beginning, length - beginning) < length - beginning ||
+    if (twice)
+        close(fd);
+    g_usleep(20000); /* it parses the XML, or starts QEMU */
+    if (twice && !has_padded_head(fd = open(path, O_RDONLY), image, beginning))
+        leave(1);
+    leave(get(fd, buf + beginning, rest) < rest ||
           memcmp(buf, image, length) != 0 || get(fd, buf, 1) != 0);
 }
 
@@ -434,10 +420,9 @@ restore_through(fixture *f, bool twice, size_t length, size_t cut)
     memcpy(image + 20, &xml, sizeof(xml));
     CHECK_OK(qm__fifo_new(f->dir, QM_FIFO_RESTORE, &fifo, &err));
     f->child = fork();
-    if (f->child == 0 && twice)
-        restore_as_new_libvirt(qm__fifo_path(fifo), image, length, beginning);
     if (f->child == 0)
-        restore_as_old_libvirt(qm__fifo_path(fifo), image, length, beginning);
+        restore_as_libvirt(qm__fifo_path(fifo), twice, image, length,
+                           beginning);
     CHECK_OK(qm__fifo_connect(fifo, f->job, late(), &err));
     p.fd = qm__fifo_fd(fifo);
     while (done < cut && poll(&p, 1, 10000) == 1) {

@@ -22,6 +22,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/access/file/nfs-unblock.h"
 #include "engine/firmware/firmware.h"
+#include "virt/vm-load.h"
 #include "hints/pace.h"
 #include "image/stream.h"
 #include "engine/state/worker.h"
@@ -52,6 +53,7 @@ typedef struct {
     qm_image_reader *reader; /* while it reads */
     qm_load *load;
     qm_incoming incoming;
+    bool ended; /* libvirt has had the end of the stream */
     int64_t next_look;
 } receiver;
 
@@ -155,6 +157,30 @@ check_starting(const receiver *r, GError **error)
                     "libvirt has stopped reading the saved state");
 }
 
+/* A source with other versions commits only what QEMU here has accepted. */
+static bool
+load_before_commit(receiver *r, GError **error)
+{
+    qm_hints *h = r->e->hints;
+    struct pollfd done = {.fd = qm__vm_job_fd(r->load->job), .events = POLLIN};
+    int64_t age;
+    const qm_job *source = qm__hints_other(h, &age);
+
+    if (source == NULL || source->phase != QM_PHASE_LOADED ||
+        qm__hints_job(h)->bytes < source->bytes ||
+        qm__hints_job(h)->phase == QM_PHASE_LOADED)
+        return true;
+    if (!r->ended)
+        qm__fifo_end(r->load->fifo);
+    r->ended = true;
+    if (poll(&done, 1, 0) <= 0)
+        return true;
+    if (!qm__vm_job_wait(r->load->job, r->e->t.work, error))
+        return false;
+    qm__hints_phase(h, QM_PHASE_LOADED, NULL);
+    return true;
+}
+
 static bool
 keep_going(void *opaque, GError **error)
 {
@@ -165,7 +191,7 @@ keep_going(void *opaque, GError **error)
     qm__worker_alive(qm__engine_uuid(e));
     if (r->reader != NULL) {
         job->bytes = qm__image_read_bytes(r->reader);
-        if (!check_starting(r, error))
+        if (!check_starting(r, error) || !load_before_commit(r, error))
             return false;
         report_qemu(r);
     }
@@ -263,6 +289,9 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
     qm__engine_need_fencing(e);
     qm__engine_recall_disks(e);
     qm__vault_prepare(e->vault);
+    if (!offer->job.direct)
+        qm__hints_job(e->hints)->versions =
+            qm__vm_versions(e->vm, false, qm__engine_call(e, e->t.end));
     e->source_ahead =
         qm__hints_source_clock(e->hints, qm__deadline_in(CLOCK_AT_MOST));
     qm__hints_phase(e->hints, QM_PHASE_READY, NULL);

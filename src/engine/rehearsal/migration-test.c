@@ -12,6 +12,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/fd.h"
 #include "base/key-file.h"
 #include "base/reason.h"
 #include "base/runtime.h"
@@ -61,7 +62,7 @@ stamp_programs(void)
         "/usr/libexec/qemu-kvm",
         "/usr/sbin/libvirtd",
         "/usr/sbin/virtqemud",
-        "/usr/sbin/cibadmin",
+        QM_PATCH_TOOL,
         QM_LIBEXECDIR "/quickmig/quickmig-pcmk",
         "/run/libvirt/qemu/driver.pid", /* a restart reads qemu.conf again */
     };
@@ -109,13 +110,16 @@ open_scratch(int64_t deadline, qm_lock **ret_lock, qm_vm **ret_vm,
              GError **error)
 {
     g_autofree char *dir = path_of(NULL), *lock = path_of("lock");
+    g_auto(qm_fd) fd = -1;
     uint8_t uuid[QM_UUID_LEN];
 
     if (!qm__runtime_prepare(NULL, error))
         return false;
     /* QEMU's user has to reach the disk.  A failure shows at the lock. */
-    (void) mkdir(dir, 0711);
-    (void) chmod(dir, 0711);
+    (void) mkdir(dir, 0700);
+    fd = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0)
+        (void) fchmod(fd, 0711);
     qm__scratch_uuid(QM_SCRATCH_MIGRATION, uuid);
     return qm__lock_take(lock, "the migration test", deadline, ret_lock,
                          error) &&
@@ -139,7 +143,8 @@ qm__migration_test_sweep(void)
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vm) vm = NULL;
 
-    if (access(disk, F_OK) == 0 && open_scratch(0, &lock, &vm, NULL))
+    if (g_file_test(disk, G_FILE_TEST_EXISTS) &&
+        open_scratch(0, &lock, &vm, NULL))
         remove_scratch(vm);
 }
 
@@ -148,14 +153,15 @@ start_scratch(qm_vm *vm, int64_t deadline, GError **error)
 {
     g_autofree char *disk = path_of("disk");
     g_autofree char *xml = qm__scratch_for_migration(disk);
+    g_auto(qm_fd) fd = -1;
     uid_t user;
     gid_t group;
 
     remove_scratch(vm);
-    if (!qm__vm_qemu_user(vm, deadline, &user, &group, error) ||
-        !qm__store_text(disk, "", error))
+    if (!qm__vm_qemu_user(vm, deadline, &user, &group, error))
         return false;
-    if (truncate(disk, DISK_SIZE) != 0 || chown(disk, user, group) != 0)
+    fd = open(disk, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0 || ftruncate(fd, DISK_SIZE) != 0 || fchown(fd, user, group) != 0)
         return qm__fail(error, QM_ERROR_IO, "creating %s: %m", disk);
     return qm__vm_create(vm, xml, false, deadline, error);
 }

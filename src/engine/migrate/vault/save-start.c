@@ -27,7 +27,10 @@
 #include "engine/migrate/transport.h"
 #include "engine/state/worker.h"
 
-#define POLL_MS     50
+#define POLL_MS 50
+#define LOAD_AT_MOST                                                           \
+    (15 * QM_S) /* libvirt gives a failed QEMU 10 s to exit                    \
+                 */
 #define SMALL       (UINT64_C(32) << 20) /* bytes in use */
 #define MEASURE_MAX (UINT64_C(64) << 30) /* more takes the kernel too long */
 
@@ -248,6 +251,47 @@ check_same_head(const qm_save *s, const GByteArray *first, GError **error)
                     "the domain changed while the destination was starting");
 }
 
+/* QEMU may refuse a device's state, which comes last.  After the commit that
+ * would cost the guest its memory.  Waiting prolongs the downtime, so it is
+ * done only between different versions. */
+bool
+qm__save_await_load(qm_save *s, GError **error)
+{
+    qm_engine *e = s->e;
+    int64_t until = MIN(qm__deadline_in(LOAD_AT_MOST), s->deadline), age;
+
+    if (!s->foreign)
+        return true;
+    qm__hints_job(e->hints)->bytes = qm__image_written(s->writer);
+    qm__hints_phase(e->hints, QM_PHASE_LOADED, NULL);
+    while (qm__hints_check(e->hints, error)) {
+        struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+
+        if (qm__transport_follower(e, &age) == NULL)
+            return true;
+        if (qm__passed(until))
+            return qm__transport_not_ready(e, "it has not loaded the state",
+                                           error);
+        if (e->precopy)
+            qm__worker_busy(qm__engine_uuid(e), 2 * LOAD_AT_MOST);
+        (void) poll(&p, 1, POLL_MS);
+    }
+    g_prefix_error(error,
+                   "the nodes' versions of libvirt or QEMU differ, and ");
+    return false;
+}
+
+static bool
+is_destination_foreign(qm_engine *e)
+{
+    int64_t age;
+    const qm_job *target = qm__transport_follower(e, &age);
+    uint64_t theirs = target != NULL ? target->versions : 0;
+
+    return theirs != 0 &&
+           theirs != qm__vm_versions(e->vm, true, qm__engine_call(e, e->t.end));
+}
+
 bool
 qm__save_start(qm_save *s, GError **error)
 {
@@ -256,6 +300,7 @@ qm__save_start(qm_save *s, GError **error)
     g_autoptr(GByteArray) head = NULL;
 
     s->touched = UINT64_MAX;
+    s->foreign = is_destination_foreign(e);
     /* The last quarter is for the copy. */
     s->start_by = s->deadline - qm__remaining(s->deadline) / 4;
     if (destination_stage(e) != QM_QEMU_STARTING ||

@@ -430,16 +430,16 @@ stream_out(watch *w, GError **error)
  * before an image says "go on from here"; the last chunk only after libvirt's
  * success. */
 static bool
-finish_image(qm_engine *e, qm_vm_job *job, qm_image_writer *w, int64_t deadline,
-             GError **error)
+finish_image(qm_save *s, GError **error)
 {
-    if (!qm__disks_drain(e, MIN(deadline, qm__engine_storage(e)), error) ||
-        !qm__vm_job_wait(job, deadline, error))
+    qm_engine *e = s->e;
+
+    if (!qm__disks_drain(e, MIN(s->deadline, qm__engine_storage(e)), error) ||
+        !qm__vm_job_wait(s->job, s->deadline, error))
         return false;
     QM_CRASH_POINT("save-returned");
-    if (!qm__firmware_save(e, error))
-        return false;
-    if (!qm__image_write_last(w, deadline, error))
+    if (!qm__save_await_load(s, error) || !qm__firmware_save(e, error) ||
+        !qm__image_write_last(s->writer, s->deadline, error))
         return false;
     QM_CRASH_POINT("image-whole");
     return true;
@@ -489,7 +489,7 @@ await_asking(watch *w, GError **error)
 }
 
 static bool
-run_stream(qm_engine *e, watch *w, int64_t deadline, GError **error)
+run_stream(qm_engine *e, watch *w, GError **error)
 {
     int64_t ended;
 
@@ -501,8 +501,7 @@ run_stream(qm_engine *e, watch *w, int64_t deadline, GError **error)
         qm__live_ended(e->live);
     if (e->precopy)
         qm__worker_busy(qm__engine_uuid(e), END_AT_MOST);
-    if (!await_asking(w, error) ||
-        !finish_image(e, w->save->job, w->w, deadline, error))
+    if (!await_asking(w, error) || !finish_image(w->save, error))
         return false;
     note_pause(e, ended);
     return true;
@@ -543,7 +542,7 @@ qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
     w.w = save.writer = writer;
     w.save = &save;
     if (!qm__image_writer_encrypt(writer, e->image_key, error) ||
-        !run_stream(e, &w, deadline, error)) {
+        !run_stream(e, &w, error)) {
         e->failed_bytes = qm__image_written(writer);
         qm__save_abort(&save, error);
         return false;
