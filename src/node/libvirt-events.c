@@ -216,14 +216,16 @@ listen_to(connected *c)
     free(virConnectGetDomainCapabilities(c->conn, NULL, NULL, NULL, NULL, 0));
     c->heard[0] = virConnectDomainEventRegisterAny(
         c->conn, NULL, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
-        VIR_DOMAIN_EVENT_CALLBACK(on_lifecycle), c->events, NULL);
+        VIR_DOMAIN_EVENT_CALLBACK((void (*)(void)) on_lifecycle), c->events,
+        NULL);
     /* Without it they are looked at a little later. */
     c->heard[1] = virConnectDomainEventRegisterAny(
         c->conn, NULL, VIR_DOMAIN_EVENT_ID_BLOCK_JOB_2,
-        VIR_DOMAIN_EVENT_CALLBACK(on_block_job), c->events, NULL);
+        VIR_DOMAIN_EVENT_CALLBACK((void (*)(void)) on_block_job), c->events,
+        NULL);
     c->heard[2] = virConnectDomainEventRegisterAny(
         c->conn, NULL, VIR_DOMAIN_EVENT_ID_REBOOT,
-        VIR_DOMAIN_EVENT_CALLBACK(on_reboot), NULL, NULL);
+        VIR_DOMAIN_EVENT_CALLBACK((void (*)(void)) on_reboot), NULL, NULL);
     return c->heard[0] >= 0;
 }
 

@@ -97,8 +97,8 @@ listen_to(qm_virt_migration *m, virConnectPtr conn, virDomainPtr domain)
 {
     int id = virConnectDomainEventRegisterAny(
         conn, domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
-        VIR_DOMAIN_EVENT_CALLBACK(on_event), g_atomic_rc_box_acquire(m),
-        release);
+        VIR_DOMAIN_EVENT_CALLBACK((void (*)(void)) on_event),
+        g_atomic_rc_box_acquire(m), release);
 
     if (id < 0)
         release(m);

@@ -137,8 +137,8 @@ what_is_there_is_not_overwritten(void **state)
         "type='VirtualMachine'><instance_attributes id='i'><nvpair id='v' "
         "name='vault' value='/srv/v&amp;1'/></instance_attributes></primitive>"
         "</resources></cib>",
-        "<cib><resources><primitive id='quickmigd' class='ocf' "
-        "provider='heartbeat' type='Dummy'/></resources></cib>",
+        ("<cib><resources><primitive id='quickmigd' class='ocf' "
+         "provider='heartbeat' type='Dummy'/></resources></cib>"),
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(taken); i++)

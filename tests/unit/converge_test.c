@@ -16,7 +16,8 @@
 static qm_converge
 fresh(unsigned limit_ms)
 {
-    return (qm_converge){.limits = {limit_ms, 1000 * QM_S}};
+    return (qm_converge){
+        .limits = {.downtime_limit_ms = limit_ms, .until = 1000 * QM_S}};
 }
 
 static qm_converge_sample
@@ -225,7 +226,8 @@ pause_of(uint64_t gib, uint64_t mbs)
     const uint64_t rate = 1000000000, total = gib << 30, tick = QM_S / 10;
     uint64_t room = qm__room_to_move_live(total), remaining = total, dirty = 0,
              left;
-    qm_converge c = {.limits = {300, 3600 * QM_S}};
+    qm_converge c = {
+        .limits = {.downtime_limit_ms = 300, .until = 3600 * QM_S}};
     qm_converge_sample s = {.now = QM_S, .total = total, .iteration = 1};
     qm_converge_verdict v;
     const char *why;

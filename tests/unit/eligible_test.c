@@ -8,7 +8,11 @@
 #include "rating/eligible.h"
 
 /* Literals stand for strings that nobody changes or frees here. */
+#ifdef __clang__
+#pragma GCC diagnostic ignored "-Wincompatible-pointer-types"
+#else
 #pragma GCC diagnostic ignored "-Wdiscarded-qualifiers"
+#endif
 
 #define MIB UINT64_C(1048576)
 

@@ -8,7 +8,11 @@
 #include "base/timeouts.h"
 
 /* Literals stand for strings that nobody changes or frees here. */
+#ifdef __clang__
+#pragma GCC diagnostic ignored "-Wincompatible-pointer-types"
+#else
 #pragma GCC diagnostic ignored "-Wdiscarded-qualifiers"
+#endif
 
 static const qm_needs needs = {.memory = UINT64_C(1) << 30, .vcpus = 2};
 

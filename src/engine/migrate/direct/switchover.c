@@ -44,7 +44,7 @@ read_note(const uint8_t *uuid)
 
     if (text == NULL || sscanf(text, "%d %" SCNu64 " %" SCNu64, &n.role,
                                &n.image_id, &n.generation) != 3)
-        return (note){QM_ROLE_NONE};
+        return (note){.role = QM_ROLE_NONE};
     return n;
 }
 
