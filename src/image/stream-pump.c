@@ -202,7 +202,7 @@ pass_beginning(pump *p, bool *ret_more)
         if (!put(p->out, buf, (size_t) n) && !start_again(p))
             return false;
     }
-    g_atomic_int_set(p->reading, 1);
+    g_atomic_int_set(p->reading, p->last_open ? 2 : 1);
     return true;
 }
 
@@ -290,10 +290,10 @@ start_pump(qm_fifo *fifo, int fifo_fd, int job_fd, int64_t deadline,
     return false;
 }
 
-bool
-qm__fifo_is_read(const qm_fifo *fifo)
+int
+qm__fifo_reader(const qm_fifo *fifo)
 {
-    return g_atomic_int_get(fifo->reading) != 0;
+    return g_atomic_int_get(fifo->reading);
 }
 
 bool

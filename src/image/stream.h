@@ -72,8 +72,9 @@ void qm__fifo_widen(qm_fifo *fifo);
  * again, too.  IO: the call ended before. */
 bool
 qm__fifo_connect(qm_fifo *fifo, int job_fd, int64_t deadline, GError **error);
-/* RESTORE: has more been read than libvirt's header and XML? */
-bool qm__fifo_is_read(const qm_fifo *fifo);
+/* RESTORE: which open of it, 1 or 2, has read more than libvirt's header and
+ * XML; 0: none has. */
+int qm__fifo_reader(const qm_fifo *fifo);
 
 /* Removes FIFOs that a killed process left in @dir.  Lets go whoever waits for
  * the other end of one: libvirtd then ends a call that would hold the domain

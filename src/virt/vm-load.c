@@ -175,7 +175,9 @@ run_control(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (virDomainGetControlInfo(args->domain, &info, 0) != 0)
         return virGetLastErrorCode() == VIR_ERR_OPERATION_INVALID; /* is off */
     *(qm_launch *) args->data =
-        info.state == VIR_DOMAIN_CONTROL_OK ? QM_LAUNCH_DONE : QM_LAUNCH_BUSY;
+        info.state == VIR_DOMAIN_CONTROL_OK         ? QM_LAUNCH_IDLE
+        : info.state == VIR_DOMAIN_CONTROL_OCCUPIED ? QM_LAUNCH_TALKS
+                                                    : QM_LAUNCH_BUSY;
     return true;
 }
 

@@ -29,9 +29,10 @@ uint64_t qm__vm_touched_memory(qm_vm *vm);
 uint64_t qm__vm_versions(qm_vm *vm, bool running, int64_t deadline);
 
 typedef enum {
-    QM_LAUNCH_NONE, /* libvirt has not begun to start QEMU */
-    QM_LAUNCH_BUSY, /* it is doing so, or does not answer */
-    QM_LAUNCH_DONE, /* QEMU is ready for commands */
+    QM_LAUNCH_NONE,  /* libvirt has not begun to start QEMU */
+    QM_LAUNCH_BUSY,  /* it is doing so, or does not answer */
+    QM_LAUNCH_TALKS, /* it waits for QEMU's monitor */
+    QM_LAUNCH_IDLE,  /* QEMU is ready, or libvirt is about to connect to it */
 } qm_launch;
 
 qm_launch qm__vm_launch(qm_vm *vm, int64_t deadline);

@@ -62,12 +62,12 @@ choose() {
     TO=$([[ $FROM == n1 ]] && echo n2 || echo n1)
 }
 
-move() { # [OPTION...]
-    on "$FROM" quickmig move vm1 "$TO" --timeout 120 "$@" >"$OUT" 2>&1
+move() {
+    on "$FROM" quickmig move vm1 "$TO" --timeout 120 >"$OUT" 2>&1
 }
 
-arrives() { # [OPTION...]
-    move "$@" || die "$(<"$OUT")"
+arrives() {
+    move || die "$(<"$OUT")"
     cluster_idle
     [[ $(vm_node vm1) == "$TO" ]] || die "vm1 is not on $TO"
     vm_same_boot vm1

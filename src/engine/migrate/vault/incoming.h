@@ -12,6 +12,8 @@
 typedef struct {
     int64_t read_at; /* when libvirt had read the head; 0: not yet */
     int64_t next_poll;
+    int64_t idle_at; /* since when libvirt has been idle; 0: it is not */
+    bool talked;     /* it has been seen to use QEMU's monitor */
     qm_qemu_stage stage;
 } qm_incoming;
 
