@@ -34,6 +34,15 @@ __wrap_poll(struct pollfd *fds, nfds_t n, int timeout)
     return ready;
 }
 
+/* What clang makes of poll() with _FORTIFY_SOURCE. */
+int __poll_chk(struct pollfd *fds, nfds_t n, int timeout, size_t size);
+
+int
+__poll_chk(struct pollfd *fds, nfds_t n, int timeout, size_t size)
+{
+    return __wrap_poll(fds, n, timeout);
+}
+
 /* A child that is registered as the VM's worker, and waits to be killed. */
 static pid_t
 start_worker(const char *target, const char *secret)

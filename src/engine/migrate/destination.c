@@ -289,9 +289,6 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
     qm__engine_need_fencing(e);
     qm__engine_recall_disks(e);
     qm__vault_prepare(e->vault);
-    if (!offer->job.direct)
-        qm__hints_job(e->hints)->versions =
-            qm__vm_versions(e->vm, false, qm__engine_call(e, e->t.end));
     e->source_ahead =
         qm__hints_source_clock(e->hints, qm__deadline_in(CLOCK_AT_MOST));
     qm__hints_phase(e->hints, QM_PHASE_READY, NULL);
@@ -464,6 +461,8 @@ load_image(receiver *r, qm_load *load, GError **error)
 {
     bool ok;
 
+    qm__hints_job(r->e->hints)->versions =
+        qm__vm_versions(r->e->vm, false, qm__engine_call(r->e, r->e->t.end));
     qm__share_give_up_if(outage_lasts);
     ok = qm__receive_prepare(r->e, r->offer, error) && follow(r, load, error);
     if (ok)
