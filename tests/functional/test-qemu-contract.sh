@@ -4,7 +4,7 @@
 # timeout: 150
 #
 # libvirt and QEMU still behave as quickmig expects where they promise nothing.
-# doc/reference/compatibility.md says what depends on each point.
+# doc/internals/undocumented.md says what depends on each point.
 # shellcheck source=tests/functional/functions.sh
 . "$(dirname "$0")/functions.sh"
 # shellcheck source=tests/lab/lib.sh
@@ -130,6 +130,14 @@ direct_migration() {
     wait "$watcher" || fail "the status file never showed the phase confirm3"
 }
 
+tls_records() {
+    local size
+    step "the size of TLS records"
+    size=$(timeout "$(patient 60)" python3 "$QM_SRC/tests/functional/tls-records.py" "$QM_LAB_DIR") ||
+        fail "no migration with TLS"
+    ((size << 24 > 30 << 30)) || fail "records of $size bytes renew the key before 30 GiB"
+}
+
 can_yank() {
     qmp query-yank '.return[]["node-name"]' | grep '^migration-'
 }
@@ -151,3 +159,4 @@ locks
 monitor
 refused_states
 direct_migration
+tls_records
