@@ -52,8 +52,7 @@ static void
 report_published(cli_examination *x, const char *node,
                  const qm_node_facts *ours)
 {
-    g_autoptr(qm_node_facts) f = qm__facts_published(
-        qm__cib_transient(x->patient->cib, node, QM_TOLD_FACTS));
+    g_autoptr(qm_node_facts) f = cli_facts_of(x->patient, node);
 
     if (f == NULL)
         return;
@@ -73,9 +72,7 @@ cli_check_migration(cli_examination *x)
 {
     const cli_patient *p = x->patient;
     g_autoptr(qm_node_facts) ours =
-        p->self != NULL ? qm__facts_published(
-                              qm__cib_transient(p->cib, p->self, QM_TOLD_FACTS))
-                        : NULL;
+        p->self != NULL ? cli_facts_of(p, p->self) : NULL;
 
     QM_EACH (n, p->monitor->hosts)
         if (p->migration != NULL && g_strcmp0(n->name, p->self) == 0)

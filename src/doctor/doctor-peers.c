@@ -13,10 +13,9 @@
 #include "hints/clocks.h"
 #include "rating/facts.h"
 
-#define FACTS   "quickmig-facts" /* told by quickmigd */
-#define ANSWERS (2 * QM_S)       /* a busy node is slow to say */
-#define ALLOWED (5 * QM_S)       /* what takeovers allow for */
-#define APART   QM_S             /* no synchronized clock is so far off */
+#define ANSWERS (2 * QM_S) /* a busy node is slow to say */
+#define ALLOWED (5 * QM_S) /* what takeovers allow for */
+#define APART   QM_S       /* no synchronized clock is so far off */
 
 void
 cli_patient_clocks(cli_patient *p)
@@ -61,10 +60,10 @@ cli_check_clocks(cli_examination *x)
 
 /* --- versions ------------------------------------------------------------ */
 
-static qm_node_facts *
-facts_of(const cli_patient *p, const char *node)
+qm_node_facts *
+cli_facts_of(const cli_patient *p, const char *node)
 {
-    return qm__facts_published(qm__cib_transient(p->cib, node, FACTS));
+    return qm__facts_published(qm__cib_transient(p->cib, node, QM_TOLD_FACTS));
 }
 
 static void
@@ -104,14 +103,14 @@ cli_check_versions(cli_examination *x)
 {
     const cli_patient *p = x->patient;
     g_autoptr(qm_node_facts) ours =
-        p->self != NULL ? facts_of(p, p->self) : NULL;
+        p->self != NULL ? cli_facts_of(p, p->self) : NULL;
 
     QM_EACH (n, p->monitor->hosts) {
         g_autoptr(qm_node_facts) theirs = NULL;
 
         if (g_strcmp0(n->name, p->self) == 0)
             continue;
-        theirs = facts_of(p, n->name);
+        theirs = cli_facts_of(p, n->name);
         if (theirs == NULL)
             continue; /* its quickmigd does not run */
         compare_quickmig(x, n->name, theirs->quickmig);

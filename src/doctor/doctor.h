@@ -18,6 +18,7 @@
 #include "storage/scsi/attached.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
+#include "rating/facts.h"
 
 typedef enum {
     CLI_FINE, /* of a check without a finding */
@@ -305,6 +306,8 @@ void cli_check_migration(cli_examination *x);
 /* doctor-peers.c */
 void cli_check_clocks(cli_examination *x);
 void cli_check_versions(cli_examination *x);
+/* What @node has published; NULL: nothing. */
+qm_node_facts *cli_facts_of(const cli_patient *p, const char *node);
 
 /* doctor-files.c */
 void cli_check_file_locks(cli_examination *x);

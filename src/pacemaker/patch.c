@@ -18,6 +18,7 @@
 #include "base/fail.h"
 #include "base/xml-walk.h"
 #include "internal.h"
+#include "pacemaker/model/arena.h"
 #include "patch.h"
 
 #define CALL     (30 * QM_S)
@@ -124,14 +125,6 @@ send_patch(const char *file, const char *patch, const cib_version *from,
                             code, err, error);
 }
 
-static int64_t
-number_of(const xmlNode *cib, const char *name)
-{
-    g_autofree char *text = qm__walk_get(cib, name);
-
-    return text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
-}
-
 /* Of the last <cib> in @xml: "select" wraps its answer in another one. */
 static bool
 parse_version(const char *xml, cib_version *ret, GError **error)
@@ -143,8 +136,9 @@ parse_version(const char *xml, cib_version *ret, GError **error)
         return false;
     cib = xmlDocGetRootElement(doc);
     cib = qm__walk_child(cib, "cib") ?: cib;
-    *ret = (cib_version){number_of(cib, "admin_epoch"), number_of(cib, "epoch"),
-                         number_of(cib, "num_updates")};
+    *ret = (cib_version){qm__arena_number(cib, "admin_epoch", 0),
+                         qm__arena_number(cib, "epoch", 0),
+                         qm__arena_number(cib, "num_updates", 0)};
     return true;
 }
 

@@ -3,6 +3,7 @@
 #include "config.h"
 #include <string.h>
 #include "draft.h"
+#include "pacemaker/model/arena.h"
 #include "pacemaker/patch.h"
 #include "elements.h"
 
@@ -98,12 +99,11 @@ bool
 qm__draft_commit_if(const qm_draft *d, int64_t epoch, GError **error)
 {
     g_autofree char *before = g_strdup(d->before), *after = qm__draft_text(d);
-    g_autofree char *admin = qm__walk_get(qm__draft_root(d), "admin_epoch");
+    int64_t admin = qm__arena_number(qm__draft_root(d), "admin_epoch", 0);
 
     omit_status(before, after);
     return qm__same(before, after) ||
-           qm__cib_patch(before, after, g_ascii_strtoll(admin ?: "0", NULL, 10),
-                         epoch, error);
+           qm__cib_patch(before, after, admin, epoch, error);
 }
 
 bool

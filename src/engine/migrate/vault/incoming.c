@@ -13,10 +13,8 @@
 #include "virt/vm-load.h"
 #include "incoming.h"
 
-#define POLL_EVERY (10 * QM_MS)
-#define QUERY_AT_MOST                                                          \
-    (300 * QM_MS) /* libvirt locks a domain that it starts                     \
-                   */
+#define POLL_EVERY    (10 * QM_MS)
+#define QUERY_AT_MOST (300 * QM_MS) /* libvirt locks a starting domain */
 #define IDLE_AT_LEAST (150 * QM_MS)
 #define BEGIN_AT_MOST (2 * QM_S)  /* from the head to the launch of QEMU */
 #define START_AT_MOST (10 * QM_S) /* and to its end */

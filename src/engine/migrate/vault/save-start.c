@@ -27,12 +27,10 @@
 #include "engine/migrate/transport.h"
 #include "engine/state/worker.h"
 
-#define POLL_MS 50
-#define LOAD_AT_MOST                                                           \
-    (15 * QM_S) /* libvirt gives a failed QEMU 10 s to exit                    \
-                 */
-#define SMALL       (UINT64_C(32) << 20) /* bytes in use */
-#define MEASURE_MAX (UINT64_C(64) << 30) /* more takes the kernel too long */
+#define POLL_MS      50
+#define LOAD_AT_MOST (15 * QM_S)          /* libvirt gives a failed QEMU 10 s */
+#define SMALL        (UINT64_C(32) << 20) /* bytes in use */
+#define MEASURE_MAX  (UINT64_C(64) << 30) /* more takes the kernel too long */
 
 bool
 qm__save_is_small(const qm_save *s)
