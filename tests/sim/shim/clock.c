@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -30,12 +31,20 @@ sim_get_page(void)
     return page;
 }
 
+static int64_t
+skew(const sim_page *page)
+{
+    const char *node = getenv("SIM_NODE_ID");
+
+    return node != NULL ? page->skew[strtol(node, NULL, 10)] * 1000000 : 0;
+}
+
 int
 clock_gettime(clockid_t clock, struct timespec *ret)
 {
     const sim_page *page = sim_get_page();
     bool wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
-    int64_t us = page->now + (wall ? page->epoch : 0);
+    int64_t us = page->now + (wall ? page->epoch + skew(page) : 0);
 
     *ret = (struct timespec){us / 1000000, us % 1000000 * 1000};
     return 0;

@@ -22,6 +22,7 @@ class Controller:
         self.fenced_at = {}
         self.fencing = set()
         self.active = False
+        self.transitions = self.recorded_at = 0
         self.recheck = NEVER            # seconds until a time rule changes
         self.kernel.start(self.run())
 
@@ -67,9 +68,8 @@ class Controller:
         while True:
             yield lambda: self.cib.changed, self.recheck
             # The scheduler orders the actions of different nodes by seconds.
-            latest = max(map(int, self.cib.root.xpath("//@last-rc-change")),
-                         default=0)
-            yield max(DELAY, latest + 1 + DELAY - self.kernel.wall)
+            yield max(DELAY, self.recorded_at + 1 + DELAY - self.kernel.wall)
+            self.transitions += 1
             self.cib.changed, self.active = False, True
             self.world.counts["runs"] += 1
             code, errors, graph = self.cib.read_with(SCHEDULER)
@@ -122,5 +122,6 @@ class Controller:
         elif operation == "clear_failcount":
             executor.clear_failures(element.find("primitive").get("id"))
         else:
-            return (yield from executor.execute(Action(element)))
+            return (yield from executor.execute(
+                Action(element, self.transitions)))
         return True

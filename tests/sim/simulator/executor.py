@@ -37,7 +37,8 @@ def digest(parameters):
 class Action:
     """An <rsc_op> of a transition graph."""
 
-    def __init__(self, element):
+    def __init__(self, element, transition):
+        self.transition = transition
         self.name = element.get("operation")
         self.primitive = dict(element.find("primitive").attrib)
         self.primitive.pop("long-id", None)
@@ -88,7 +89,7 @@ class Executor:
         if name == "reload-agent":
             name = "start" if status == DONE else "monitor"
         key = f"{action.resource}_{name}_{action.interval}"
-        transition = f"1:1:{action.expected}:{DC}"
+        transition = f"1:{action.transition}:{action.expected}:{DC}"
         ids = [key if action.interval else f"{action.resource}_last_0"]
         if name.startswith("migrate_"):
             ids = [key]
@@ -97,13 +98,14 @@ class Executor:
         elif status == DONE and code != action.expected:
             ids[bool(not action.interval):] = [
                 f"{action.resource}_last_failure_0"]
+        self.world.controller.recorded_at = int(self.world.kernel.wall)
         entry = {
             "operation_key": key, "operation": name, "on_node": self.node.name,
             "crm_feature_set": "3.10.2", "transition-key": transition,
             "transition-magic": f"{status}:{code};{transition}",
             "call-id": -1 if status == PENDING else next(self.calls),
             "rc-code": code, "op-status": status, "interval": action.interval,
-            "last-rc-change": int(self.world.kernel.wall),
+            "last-rc-change": int(self.node.wall),
             "exit-reason": reason, **action.digests()}
         if name.startswith("migrate_"):
             for end in "migrate_source", "migrate_target":

@@ -6,6 +6,7 @@ Each method has the name of the C function, and the fields that shim/virt-*.c
 sends.  It returns the reply's fields.
 """
 import copy
+import inspect
 import json
 import os
 import uuid as uuids
@@ -35,10 +36,19 @@ class Libvirt:
         self.active = {}                # UUID: Qemu
         self.defined = {}               # UUID: XML tree
         self.listeners = []
+        self.state = "start"            # or "stop", "freeze"
+
+    def serve(self, call, *args):
+        if self.state == "freeze":
+            yield lambda: self.state != "freeze"
+        if self.state == "stop":
+            raise CallError(q.ERR_SYSTEM, "Failed to connect socket")
+        reply = getattr(self, call.name)(call, *args)
+        return (yield from reply) if inspect.isgenerator(reply) else reply
 
     def notify(self, qemu, event):
         for call, uuid in self.listeners:
-            if uuid in ("", qemu.uuid):
+            if uuid in ("", qemu.uuid) and self.state == "start":
                 call.send(qemu.uuid, qemu.name, *event)
 
     def tree(self, uuid, flags=0):

@@ -107,6 +107,10 @@ class Node:
     def up(self):
         return self.init is not None
 
+    @property
+    def wall(self):
+        return self.kernel.wall + self.kernel.page.skew[self.id]
+
     def path(self, seen_there):
         return seen_there.replace(OWN, str(self.directory), 1)
 
@@ -132,7 +136,8 @@ class Node:
                       f"2 1 0:2 / {SHARED} rw - nfs4 server:/vms rw\n")
         self.set_proc("self/mountstats", "")
         subprocess.run([f"{DIR}/bin/init", self.name, self.directory], cwd="/",
-                       env=ENVIRONMENT, check=True, stdin=subprocess.DEVNULL,
+                       env={**ENVIRONMENT, "SIM_NODE_ID": str(self.id)},
+                       check=True, stdin=subprocess.DEVNULL,
                        stdout=subprocess.DEVNULL)
         yield lambda: self.up
 

@@ -229,6 +229,13 @@ class Steps:
         for name in names:
             self.world.nodes[name].set_cut(True)
 
+    def do_daemon(self, name, state):
+        self.world.libvirt[name].state = state
+
+    def do_clock(self, name, seconds):
+        node = self.world.nodes[name]
+        self.world.kernel.page.skew[node.id] = int(seconds)
+
     def do_nolock(self, name):
         node = self.world.nodes[name]
         node.has_locks = False
@@ -257,6 +264,8 @@ class Steps:
     def do_recover(self):
         world = self.world
         self.do_reconnect(*world.nodes)
+        for name in world.nodes:
+            self.do_daemon(name, "start")
         for name in world.vms:
             self.do_repair(name)
         if world.availability.mixed:    # it does not retry every failure

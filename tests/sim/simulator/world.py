@@ -103,6 +103,7 @@ class World:
 
     def boot(self, node):
         yield from until(lambda: node not in self.controller.fencing)
+        self.libvirt[node.name].state = "start"
         yield from node.boot()
         self.controller.joined(node)
 
@@ -180,4 +181,4 @@ class World:
             host = urllib.parse.urlsplit(host).hostname or call.node.name
         if host not in self.nodes or not self.nodes[host].up:
             raise CallError(ERR_SYSTEM, f"unable to connect to {host}")
-        return getattr(self.libvirt[host], call.name)(call, *args)
+        return self.libvirt[host].serve(call, *args)
