@@ -335,7 +335,6 @@ static const qm_parameter parameters[] = {
      .reloadable = true,
      .since = QM_RELEASE_LENIENT,
      .safest = "wait",
-     .applies = "start or migration",
      .shortdesc = "what to do if the VM's node loses a disk",
      .longdesc =
          "failover: after reconnect_limit, cold-boot the VM on a node that has "
@@ -343,9 +342,7 @@ static const qm_parameter parameters[] = {
          "waits and keeps its memory. For disk files, the old node is fenced "
          "after its other VMs have migrated. This requires quickmigd. wait: "
          "always wait. auto: power the guest off if an iSCSI disk is lost, and "
-         "wait for other disks. \"quickmig protect\" sets failover. For iSCSI "
-         "disks, a change from or to auto takes effect at the next start or "
-         "migration.",
+         "wait for other disks. \"quickmig protect\" sets failover.",
      ENUM(on_storage_loss, QM_ON_LOSS_AUTO, QM_ON_LOSS_FAILOVER,
           QM_ON_LOSS_WAIT)},
     {.name = "reconnect_limit",
@@ -354,12 +351,10 @@ static const qm_parameter parameters[] = {
      .max = 3600,
      .reloadable = true,
      .unit = QM_UNIT_SECONDS,
-     .applies = "start or migration",
      .shortdesc = "seconds that a disk may be unreachable",
      .longdesc =
          "While a disk is unreachable, the guest's I/O stalls without errors. "
-         "After this many seconds, on_storage_loss applies. Takes effect at "
-         "the next start or migration.",
+         "After this many seconds, on_storage_loss applies.",
      NUMBER(reconnect_limit_s)},
     {.name = "allow_unfenced",
      .default_value = "false",

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include "doctor.h"
+#include "ops/definition/disk-overrides.h"
 #include "ops/cluster/old-nodes.h"
 
 #define EXCLUDE                                                                \
@@ -42,6 +43,13 @@ cli_check_storage_loss(cli_examination *x, const qm_vm_report *vm)
 {
     const char *id = vm->target->resource;
 
+    if (qm__devices_are_current(vm->sources, &vm->record))
+        for (char **line = vm->sources->deferred; *line != NULL; line++)
+            cli_find(x, CLI_WARNING, id,
+                     g_strdup_printf("%s is pending, so the guest may see I/O "
+                                     "errors after a file server outage",
+                                     *line),
+                     g_strdup_printf("quickmig move %s   # applies it", id));
     if (qm__config_given(vm->target->config, "on_storage_loss") == NULL)
         cli_find(
             x, CLI_INFO, id,

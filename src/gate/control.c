@@ -177,6 +177,7 @@ do_status(talker *t, JsonNode *o, GError **error)
     add_number(r, "write_us", g->counters.write_us);
     add_number(r, "flush_us", g->counters.flush_us);
     add_number(r, "reconnects", g->counters.reconnects);
+    add_number(r, "reconnect_limit_s", g->limit_s);
     json_object_set_string_member(r, "reason",
                                   g->reason != NULL ? g->reason : "");
     add_paths(r, &g->paths);
@@ -261,6 +262,22 @@ do_resize(talker *t, JsonNode *o, GError **error)
     return true;
 }
 
+static bool
+do_configure(talker *t, JsonNode *o, GError **error)
+{
+    gate *g = t->control->gate;
+    int64_t limit = get_number(o, "reconnect_limit_s", 0);
+
+    if (limit < 1 || limit > QM_GATE_NO_LIMIT)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "configure: \"reconnect_limit_s\" is out of range");
+    if (g->state == QM_GATE_RECONNECTING)
+        g->give_up_at += (limit - g->limit_s) * QM_S;
+    g->limit_s = (unsigned) limit;
+    reply_result(t, NULL);
+    return true;
+}
+
 /* A client means a guest, unless this gate writes for nobody. */
 static bool
 do_quit(talker *t, JsonNode *o, GError **error)
@@ -287,7 +304,7 @@ static const struct {
 } requests[] = {
     {"status", do_status}, {"acquire", do_acquire}, {"open", do_open},
     {"drain", do_drain},   {"seal", do_seal},       {"resize", do_resize},
-    {"quit", do_quit},     {"recent", do_recent},
+    {"quit", do_quit},     {"recent", do_recent},   {"configure", do_configure},
 };
 
 static bool

@@ -193,8 +193,7 @@ reconnect_failed(gate *g, const GError *error)
         g_error_matches(error, QM_ERROR, QM_ERROR_FOREIGN)) {
         gate_must_fence(g, error->message);
     } else if (qm__passed(g->give_up_at)) {
-        why = g_strdup_printf("not reserved again within %u s: %s",
-                              g->settings->reconnect_limit_s,
+        why = g_strdup_printf("not reserved again within %u s: %s", g->limit_s,
                               cut && g->reason != NULL ? g->reason
                                                        : error->message);
         gate_must_fence(g, why);
@@ -344,8 +343,7 @@ take_anew(gate *g, const char *why)
     g->key = 0;
     if (gate_state_owns(g->state)) {
         g->after = g->state;
-        g->give_up_at =
-            qm__deadline_in((int64_t) g->settings->reconnect_limit_s * QM_S);
+        g->give_up_at = qm__deadline_in((int64_t) g->limit_s * QM_S);
     }
     if (g->state == QM_GATE_STANDBY)
         chatter_say(g->chatter, CHATTER_SESSION, QM_LOG_NOTICE,
@@ -504,6 +502,7 @@ gate_new(const gate_settings *settings, loop *l, keeper *k)
     gate *g = g_new0(gate, 1);
 
     g->settings = settings;
+    g->limit_s = settings->reconnect_limit_s;
     g->loop = l;
     g->keeper = k;
     g->state = QM_GATE_STANDBY;

@@ -89,6 +89,7 @@ struct gate {
     int job_done;     /* eventfd */
     loop_source *job_source;
     int64_t retry_at;    /* no job before; µs */
+    unsigned limit_s;    /* for reconnecting; it can change */
     int64_t give_up_at;  /* ACQUIRING, RECONNECTING: deadline, µs */
     unsigned failures;   /* jobs in a row */
     int64_t begun;       /* when the session did, µs */

@@ -118,7 +118,7 @@ limit=10 # the target has to be back long before
 if is_lio; then limit=$(patient 20); fi # it has to boot
 step "another LUN in its place is not taken"
 record RUNNING 1 5
-gate "\"reconnect_limit_s\":$limit"
+gate "\"reconnect_limit_s\":3600"
 ready
 tgt_kill
 tgt_start
@@ -127,7 +127,9 @@ tgt_lun 1 1 /run/smaller 32M
 wait_until 10 logged "another LUN than before" || fail "not noticed"
 state reconnecting || fail "not waiting"
 
-step "the limit: fenced"
+step "the limit, which is lowered during the outage: fenced"
+[[ $(control '{"do":"configure","reconnect_limit_s":0}') == *'"ok":false'* ]] || fail "0 s is taken"
+control "{\"do\":\"configure\",\"reconnect_limit_s\":$limit}" >/dev/null
 qemu-io -f raw -c "write 0 4k" "$NBD" >/dev/null 2>&1 &
 client=$!
 wait_until $((limit + 10)) state fenced || fail "not fenced"

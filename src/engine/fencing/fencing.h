@@ -58,6 +58,10 @@ extern const qm_fencing_ops qm__fencing_attached; /* fencing-attached.c */
 extern const qm_fencing_ops qm__fencing_rbd;      /* fencing-rbd.c */
 extern const qm_fencing_ops qm__fencing_file;     /* fencing-file.c */
 
+/* In a monitor: gives a running gate with @status the VM's current settings. */
+void qm__gate_follow_params(qm_engine *e, const uint8_t *uuid, const char *disk,
+                            const qm_gate_status *status);
+
 /* As a gate asks: does the vault say, at this moment, that this node owns the
  * VM in e->record's generation?  REFUSED. */
 bool qm__fencing_right(void *engine, GError **error);

@@ -120,22 +120,11 @@ static bool
 hand_over(protection *p, const char *action, qm_handover_state *ret_guest,
           GError **error)
 {
-    g_autofree char *vault = g_strconcat("vault=", p->plan->vault, NULL);
-    g_autofree char *hypervisor =
-        p->plan->hypervisor != NULL
-            ? g_strconcat("hypervisor=", p->plan->hypervisor, NULL)
-            : NULL;
-    const char *params[5] = {vault};
-    size_t n = 1;
+    g_auto(GStrv) params = qm__vm_config_assignments(p->plan);
 
-    if (hypervisor != NULL)
-        params[n++] = hypervisor;
-    if (p->plan->unfenced)
-        params[n++] = "allow_unfenced=true";
-    if (p->plan->reserve)
-        params[n++] = "reserve_disks=true";
-    return qm__handover(p->ctx, action, p->plan->id, params, &p->handover,
-                        ret_guest, error);
+    return qm__handover(p->ctx, action, p->plan->id,
+                        (const char *const *) params, &p->handover, ret_guest,
+                        error);
 }
 
 /* How it is after a failure, before the reason. */

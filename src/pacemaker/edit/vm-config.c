@@ -97,6 +97,18 @@ parameters(const qm_vm_config *p)
     return (GStrv) g_ptr_array_free(pairs, FALSE);
 }
 
+GStrv
+qm__vm_config_assignments(const qm_vm_config *p)
+{
+    g_auto(GStrv) pairs = parameters(p);
+    GPtrArray *all = g_ptr_array_new();
+
+    for (char **pair = pairs; *pair != NULL; pair += 2)
+        g_ptr_array_add(all, g_strconcat(pair[0], "=", pair[1], NULL));
+    g_ptr_array_add(all, NULL);
+    return (GStrv) g_ptr_array_free(all, FALSE);
+}
+
 static const char *
 first_action(const qm_storage_dep *t)
 {

@@ -72,6 +72,8 @@ typedef struct {
 
 /* <configuration>, for qm__cib_apply().  @guarded: with is-managed=false. */
 char *qm__vm_config_xml(const qm_vm_config *p, bool guarded);
+/* All parameters that the resource gets, as NAME=VALUE. */
+GStrv qm__vm_config_assignments(const qm_vm_config *p);
 /* Only the clone of quickmigd. */
 char *qm__daemon_clone_xml(void);
 /* Commands that create the same. */

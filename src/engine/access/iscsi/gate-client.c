@@ -240,6 +240,7 @@ qm__gate_get_status(const uint8_t *uuid, const char *disk, int64_t deadline,
         .key = g_ascii_strtoull(text(o, "key"), NULL, 16),
         .pid = (pid_t) number(o, "pid"),
         .client_pid = (pid_t) number(o, "client_pid"),
+        .limit_s = (unsigned) number(o, "reconnect_limit_s"),
         .reconnects = number(o, "reconnects"),
         .written_bytes = number(o, "written_bytes"),
         .read_bytes = number(o, "read_bytes"),
@@ -293,6 +294,17 @@ qm__gate_open(const uint8_t *uuid, const char *disk, int64_t deadline,
 {
     return ask_once(uuid, disk, "{\"do\":\"open\"}\n", deadline, NULL, error) ||
            qm__gate_failed(disk, "open", error);
+}
+
+bool
+qm__gate_set_limit(const uint8_t *uuid, const char *disk, unsigned seconds,
+                   int64_t deadline, GError **error)
+{
+    g_autofree char *request = g_strdup_printf(
+        "{\"do\":\"configure\",\"reconnect_limit_s\":%u}\n", seconds);
+
+    return ask_once(uuid, disk, request, deadline, NULL, error) ||
+           qm__gate_failed(disk, "configure", error);
 }
 
 bool

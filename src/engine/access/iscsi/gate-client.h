@@ -11,6 +11,7 @@
  *            {"do":"acquire","generation":G,"hold":true,"timeout_ms":N}
  *            {"do":"open"} {"do":"drain"} {"do":"seal"} {"do":"recent"}
  *            {"do":"resize","renew":false}
+ *            {"do":"configure","reconnect_limit_s":N}
  *            {"do":"quit","force":false}
  * Replies:   {"ok":true, …} or {"ok":false,"error":"code","message":"…"}
  * "status" replies {"ok":true,"state":"standby|acquiring|holding|open|
@@ -22,7 +23,8 @@
  *   that are kept until a flush),"reads":N,"writes":N,"flushes":N,"discards":N,
  *   "errors":N,"read_bytes":N,"written_bytes":N,"discarded_bytes":N,
  *   "read_us":N,"write_us":N,"flush_us":N (from arrival to answer, all
- *   together),"reconnects":N,"reason":"…","paths":[{"portal":"address:port",
+ *   together),"reconnects":N,"reconnect_limit_s":N,"reason":"…",
+ *   "paths":[{"portal":"address:port",
  *   "state":"used|ready|broken"}]}; it answers at once, whatever the network
  * does. "acquire" and "drain" are answered when they have ended; asked again
  * they wait for the same end.  Who already owns that generation has succeeded.
@@ -31,6 +33,7 @@
  *   LUN is held with the key that was told, nothing was written.
  * "resize" looks how large the LUN is now, and answers as "status" does.
  *   "renew" disconnects the guest, so that it learns the size when it connects.
+ * "configure" also applies to an outage that has begun.
  * "recent" answers {"ok":true,"slots":[N,…]}; see disk/recent-writes.h.
  * "quit" is refused (busy) while a guest could be writing, unless forced.
  *
@@ -85,6 +88,7 @@ typedef struct {
     char reason[256];  /* fenced: why; else the last trouble */
     char protocol[16]; /* of the guest: "nbd", "vhost-user"; "": none */
     bool vhost;        /* it can serve a guest's own queues */
+    unsigned limit_s;  /* its reconnect limit; 0: an older gate */
     unsigned paths;    /* to the target; 0: not known (an older gate) */
     unsigned broken;   /* of these */
     char path[80];     /* address:port that is used; "" none */
@@ -125,6 +129,9 @@ qm__gate_acquire(const uint8_t *uuid, const char *disk, uint64_t generation,
                  bool hold, int64_t deadline, GError **error);
 bool qm__gate_open(const uint8_t *uuid, const char *disk, int64_t deadline,
                    GError **error);
+/* INVALID: the gate is of an older version. */
+bool qm__gate_set_limit(const uint8_t *uuid, const char *disk, unsigned seconds,
+                        int64_t deadline, GError **error);
 /* Finish what is in flight, flush, accept no more writes. */
 bool qm__gate_drain(const uint8_t *uuid, const char *disk, int64_t deadline,
                     GError **error);

@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/crash.h"
 #include "base/patience.h"
+#include "pacemaker/model/list.h"
 #include "base/secret.h"
 #include "virt/vm-ping.h"
 #include "engine/definition/hotplug/iscsi/ungated-luns.h"
@@ -53,6 +54,31 @@ wait_for_disk(qm_engine *e, const qm_disk *disk, qm_patience *patience,
     return true;
 }
 
+/* With the other policies, quickmigd decides when a guest ends. */
+static unsigned
+gate_limit(const qm_engine *e)
+{
+    return e->params.on_storage_loss == QM_ON_LOSS_AUTO
+               ? e->params.reconnect_limit_s
+               : QM_GATE_NO_LIMIT;
+}
+
+/* Pacemaker runs a monitor after each change of parameters; a stop may have old
+ * ones.  A gate of release 0.4 or older reports no limit, and takes none. */
+void
+qm__gate_follow_params(qm_engine *e, const uint8_t *uuid, const char *disk,
+                       const qm_gate_status *status)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (qm__same(e->action, "monitor") && status->limit_s != 0 &&
+        status->limit_s != gate_limit(e) &&
+        !qm__gate_set_limit(uuid, disk, gate_limit(e),
+                            qm__engine_call(e, e->t.end), &why))
+        qm__engine_report(e, "gate", "%s; the next monitor tries again",
+                          why->message);
+}
+
 static bool
 try_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
          int64_t deadline, GError **error)
@@ -65,9 +91,7 @@ try_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
         .node_id = (uint16_t) qm__cluster_self(e->cluster)->id,
         .qemu_uid = uid,
         .qemu_gid = gid,
-        .reconnect_limit_s = e->params.on_storage_loss == QM_ON_LOSS_AUTO
-                                 ? e->params.reconnect_limit_s
-                                 : QM_GATE_NO_LIMIT,
+        .reconnect_limit_s = gate_limit(e),
         .allow_unfenced = e->params.allow_unfenced,
     };
     const char *name = qm__url_secret_name(disk->url);
@@ -443,6 +467,7 @@ gates_check(qm_engine *e, uint64_t generation, int64_t deadline, GError **error)
                                  &status, error) ||
             !check_gate(disk, &status, generation, error))
             return about(disk, error);
+        qm__gate_follow_params(e, qm__engine_uuid(e), disk->target, &status);
     }
     return true;
 }
