@@ -13,6 +13,8 @@
 #include "resource-wait.h"
 #include "base/timeouts.h"
 
+#define SETTLED (10 * QM_S) /* for the nodes to publish where it can run */
+
 /* OCF 1.1 */
 #define OCF_ERR_INSTALLED 5
 #define OCF_NOT_RUNNING   7
@@ -145,11 +147,24 @@ fail_blocked(const qm_op_context *ctx, const char *id, GError **error)
            qm__fail(error, QM_ERROR_IO, "%s", why->message);
 }
 
+/* Pacemaker has nothing left to do for it. */
+static bool
+has_settled_short(const qm_op_context *ctx, const char *id, qm_await what)
+{
+    g_auto(qm_placement) at = {0};
+    bool rest = false;
+
+    return qm__cluster_rests(id, qm__op_deadline(ctx), &rest, NULL) && rest &&
+           qm__placement_poll(id, "", &at, NULL, NULL) && at.pending == NULL &&
+           !at.blocked && !has_reached(&at, what);
+}
+
 bool
 qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
                    int64_t deadline, char **ret_node, GError **error)
 {
     bool start = what == QM_AWAIT_STARTED, gave_way = false;
+    int64_t check_at = qm__deadline_in(SETTLED);
 
     do {
         g_auto(qm_placement) at = {0};
@@ -173,6 +188,11 @@ qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
             return qm__fail(error, QM_ERROR_IO,
                             "%s has failed to start; crm_mon -1rf shows why",
                             id);
+        if (qm__passed(check_at) && has_settled_short(ctx, id, what))
+            return qm__fail(
+                error, QM_ERROR_IO,
+                "Pacemaker does not %s %s; quickmig status shows why",
+                start ? "start" : "stop", id);
     } while (await_news(deadline));
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "%s has not %s in time; see crm_mon -1rf", id,

@@ -156,6 +156,29 @@ is_hopeless(qm_power *p)
     return false;
 }
 
+/* Pacemaker is idle, and leaves the VM where it is. */
+static bool
+stays_up(qm_power *p)
+{
+    bool rest = false;
+
+    return !qm__power_is_nowhere(p) && p->at.pending == NULL && !p->lost &&
+           qm__cluster_rests(p->id, qm__op_deadline(p->ctx), &rest, NULL) &&
+           rest && qm__power_poll(p, NULL) && !qm__power_is_nowhere(p) &&
+           p->at.pending == NULL && !p->at.blocked;
+}
+
+static bool
+refuse_up(const qm_power *p, GError **error)
+{
+    if (!p->at.managed)
+        return qm__refuse_unmanaged(p->ctx, p->name, error);
+    return qm__refuse(error,
+                      "Pacemaker does not stop %s: it was started again "
+                      "meanwhile, or a resource that depends on it cannot stop",
+                      p->name);
+}
+
 static bool
 may_wait(qm_power *p, GError **error)
 {
@@ -181,6 +204,8 @@ bool
 qm__power_await(qm_power *p, bool (*is_there)(const qm_power *), bool start,
                 GError **error)
 {
+    int64_t check_at = qm__deadline_in(REST);
+
     for (;;) {
         if (!qm__power_poll(p, error))
             return false;
@@ -190,6 +215,11 @@ qm__power_await(qm_power *p, bool (*is_there)(const qm_power *), bool start,
             return false;
         if (start && is_hopeless(p))
             return qm__refuse_down(p->ctx, p->target, p->name, error);
+        if (!start && qm__passed(check_at)) {
+            if (stays_up(p))
+                return refuse_up(p, error);
+            check_at = qm__deadline_in(REST);
+        }
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
 }
