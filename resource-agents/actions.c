@@ -340,7 +340,8 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
         if (qm__passed(qm__engine_timeouts(a->engine)->work) ||
             qm__engine_has(a->engine, QM_ENGINE_UNMOUNTED) ||
             (ret_vouched == NULL && (is_pointless_to_wait(a, why) ||
-                                     qm__engine_outage_lasts(a->engine))) ||
+                                     qm__engine_outage_lasts(a->engine) ||
+                                     qm__stop_lacks_libvirt(a->engine))) ||
             !qm__engine_started_here(a->engine) ||
             qm__engine_ended_here(a->engine))
             return qm__propagate(error, &why);

@@ -338,6 +338,8 @@ typedef enum {
 qm_fault qm__engine_fault(const GError *error);
 /* Its message without what everybody knows; belongs to @error. */
 const char *qm__engine_reason(const GError *error);
+/* Does @message say that a QEMU does not accept a saved state? */
+bool qm__state_is_refused(const char *message);
 
 /* --- guest/pause-and-clock.c: what is owed to a guest --------------------- */
 

@@ -137,6 +137,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/hung-disks.c \
 	src/engine/migrate/queue-wait.c \
 	src/engine/migrate/queue-wait.h \
+	src/engine/migrate/refusal.c \
+	src/engine/migrate/refusal.h \
 	src/engine/migrate/save.c \
 	src/engine/migrate/transport-table.c \
 	src/engine/migrate/transport.c \
@@ -147,6 +149,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/vault/save-start.h \
 	src/engine/migrate/vault/save-stream.c \
 	src/engine/migrate/vault/transport-vault.c \
+	src/engine/outage/libvirt-outage.c \
+	src/engine/outage/libvirt-outage.h \
 	src/engine/outage/lost-disks.c \
 	src/engine/outage/lost-disks.h \
 	src/engine/outage/share-outage.c \

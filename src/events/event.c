@@ -38,6 +38,9 @@ static const struct {
         "were fenced"),
     ROW(FAILOVER_FINISHED, "failover-finished", RECOVERY, END,
         "has been failed over"),
+    ROW(LIBVIRT_DOWN, "libvirt-down", LIBVIRT, WARNING, "cannot reach libvirt"),
+    ROW(LIBVIRT_UP, "libvirt-up", LIBVIRT, END, "reaches libvirt again",
+        "reach libvirt again"),
     ROW(QUORUM_LOST, "quorum-lost", QUORUM, URGENT, "lost its quorum"),
     ROW(QUORUM_REGAINED, "quorum-regained", QUORUM, END, "has a quorum again"),
     ROW(VM_LOST, "vm-lost", VM, OUTAGE, "went down"),
@@ -55,6 +58,10 @@ static const struct {
     ROW(VM_UNHEALTHY, "vm-unhealthy", HEALTH, WARNING, "became unhealthy"),
     ROW(VM_HEALTHY, "vm-healthy", HEALTH, END, "is no longer unhealthy",
         "are no longer unhealthy"),
+    ROW(VM_RESTARTING, "vm-restarting", RESTARTS, OUTAGE,
+        "keeps being restarted", "keep being restarted"),
+    ROW(VM_STABLE, "vm-stable", RESTARTS, END, "is no longer being restarted",
+        "are no longer being restarted"),
     ROW(FAILOVER_IMPOSSIBLE, "failover-impossible", PROTECTION, WARNING,
         "cannot fail over"),
     ROW(FAILOVER_POSSIBLE, "failover-possible", PROTECTION, END,
@@ -225,7 +232,7 @@ qm__json_set_time(JsonObject *o, const char *key, int64_t time_us)
 JsonObject *
 qm__ev_json(const qm_ev *ev)
 {
-    bool of_node = ev->topic == QM_TOPIC_NODE || ev->topic == QM_TOPIC_RECOVERY;
+    bool of_node = ev->topic >= QM_TOPIC_NODE && ev->topic < QM_TOPIC_VM;
     const char *node = of_node ? ev->subject : ev->node;
     g_autofree char *text = qm__ev_text(ev);
     JsonObject *o = json_object_new();

@@ -23,6 +23,7 @@
 #include "pacemaker/cib.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/local.h"
+#include "engine/outage/libvirt-outage.h"
 #include "engine/access/iscsi/reserved.h"
 #include "virt/virt-open.h"
 #include "virt/vm-copy.h"
@@ -173,6 +174,8 @@ look_at_all(virConnectPtr conn, GHashTable *known)
     }
     free(domains);
     qm__idle_copies_poll(conn);
+    if (n >= 0)
+        qm__libvirt_outage_expire();
     if (!gates)
         return;
     qm__storage_tell();

@@ -75,6 +75,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/placement.h \
 	src/pacemaker/pool-config.c \
 	src/pacemaker/pool-config.h \
+	src/pacemaker/migration-history.c \
+	src/pacemaker/migration-history.h \
 	src/pacemaker/probe-history.c \
 	src/pacemaker/probe-history.h \
 	src/pacemaker/quorum.c \

@@ -22,7 +22,7 @@ libvirtd_dies() {
     say "libvirtd of $node killed"
     lab libvirtd "$node" kill
     code=$(monitor_code "$node")
-    [[ $code == 0 || $code == 1 ]] || die "monitor says $code"
+    [[ $code == 0 ]] || die "monitor says $code"
     lab libvirtd "$node" start
     lab_wait_until 30 monitor_good "$node" || die "monitor does not recover"
 }
@@ -37,7 +37,7 @@ no_answer() {
     lab libvirtd "$node" freeze
     code=$(monitor_code "$node")
     lab libvirtd "$node" thaw
-    [[ $code == 1 ]] || die "monitor says $code of a hung libvirtd"
+    [[ $code == 0 ]] || die "monitor says $code of a hung libvirtd"
     on n3 crm configure property maintenance-mode=false
     cluster_idle
     vm_same_boot vm1

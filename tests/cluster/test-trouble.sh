@@ -254,7 +254,7 @@ libvirt_forgets() {
     [[ $(on n1 virsh -q list --inactive --name) == vm1 ]] || die "libvirt still runs it"
     agent n1 vm1 monitor OCF_RESKEY_CRM_meta_interval=10000 \
         2>"$QM_LAB_DIR/out" || code=$?
-    [[ $code == 1 ]] || die "the monitor says $code while QEMU runs"
+    [[ $code == 0 ]] || die "the monitor says $code while QEMU runs"
     grep -q "process $pid" "$QM_LAB_DIR/out" || die "it does not say which"
     stopped
     [[ -z $(qemu_of_vm1) ]] || die "QEMU runs on"
@@ -321,10 +321,9 @@ monitor_is_patient() {
     pid=$(qemu_of_vm1)
     lab libvirtd n1 kill
     monitor
-    lab_wait_until 10 grep -q 'trying again' "$QM_LAB_DIR/out" ||
-        die "the monitor does not wait"
-    lab libvirtd n1 start
     monitored
+    grep -q 'libvirt.*the VM keeps running' "$QM_LAB_DIR/out" || die "there is no warning"
+    lab libvirtd n1 start
     lab cut n1 storage
     monitor
     monitored

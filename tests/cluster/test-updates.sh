@@ -117,17 +117,35 @@ no_overlap() {
 }
 
 other_version() {
+    local saves
     say "another QEMU refuses the end of the state"
     choose
+    saves=$(log_count "$FROM" 'vm1.*RUNNING -> SAVING')
     buffer "$TO" refuse 10
     is_refused move || die "it has moved"
     has "versions of libvirt or QEMU differ.*load of migration failed"
     cluster_idle
     [[ $(vm_node vm1) == "$FROM" ]] || die "vm1 has left $FROM"
     vm_same_boot vm1
+    [[ $(log_count "$FROM" 'vm1.*RUNNING -> SAVING') == $((saves + 1)) ]] || die "it was tried again"
     say "another QEMU takes it"
     buffer "$TO" 0 10
     arrives
+    buffer "$TO" 0
+}
+
+refused_standby() {
+    say "standby forces the VM onto a QEMU that refuses its state: it is shut down, not powered off"
+    choose
+    ask_cluster crm_resource -r vm1 -p stop_action -v save
+    on "$FROM" crm_resource --clear -r vm1
+    cluster_idle
+    buffer "$TO" refuse 10
+    on "$FROM" crm_attribute --node "$FROM" --name standby --update on
+    vm_wait_node vm1 "$TO" 120
+    vm_other_boot vm1
+    log_count_exceeds "$FROM" 'vm1.*stop.*-> OFF.*the guest shut down' 0 || die "it was not shut down"
+    on "$FROM" crm_attribute --node "$FROM" --name standby --delete
     buffer "$TO" 0
 }
 
@@ -172,7 +190,7 @@ node_daemons_up
 vm_create vm1 lun mode=live stop_action=poweroff -- --live-safe
 vm_start vm1
 vm_remember vm1
-[[ $# -gt 0 ]] || read -ra steps <<<"no_overlap other_version exact_patches $(with_all echo larger_buffer slow_start unattended)"
+[[ $# -gt 0 ]] || read -ra steps <<<"no_overlap other_version exact_patches $(with_all echo larger_buffer slow_start unattended refused_standby)"
 for step in "$@" "${steps[@]}"; do
     "$step"
 done

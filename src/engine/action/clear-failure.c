@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "pacemaker/settle.h"
 #include "engine/engine-private.h"
+#include "engine/migrate/refusal.h"
 #include "engine/outage/share-outage.h"
 
 #define SETTLE_TIME (10 * QM_S) /* a failed move holds up the whole cluster */
@@ -66,6 +67,8 @@ qm__engine_settle_move(qm_engine *e)
                         : e->postponed                ? QM_MOVE_GAVE_WAY
                                                       : QM_MOVE_HAS_FAILED,
                         deadline, &text, &why);
+    if (stays)
+        qm__refusal_forget(uuid);
     if (stays)
         qm__notice("%s: %s (+%" PRIi64 " ms)", e->resource, text,
                    (qm__now() - e->began) / QM_MS);

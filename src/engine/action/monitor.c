@@ -9,6 +9,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include "base/fail.h"
+#include "base/log.h"
 #include "engine/definition/copy-edits.h"
 #include "engine/guest/health.h"
 #include "engine/definition/disk-sources.h"
@@ -185,6 +186,19 @@ refuse(qm_engine *e, bool probe, const qm_facts *facts, const qm_decision *d,
                     qm_state_name(e->record.state), e->record.owner.name);
 }
 
+/* The vault, libvirt or the cluster has failed with @error, which says nothing
+ * about the guest. */
+static bool
+ask_node(qm_engine *e, bool *ret_running, GError **error)
+{
+    *ret_running = qm__engine_vouched(e, NULL);
+    if (!*ret_running)
+        return false;
+    qm__warning("%s; the VM keeps running", (*error)->message);
+    g_clear_error(error);
+    return true;
+}
+
 /* One look.  BUSY: record and domain contradict each other, and that is the
  * business of an action that is under way. */
 static bool
@@ -198,13 +212,8 @@ look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
 
     if (locked)
         qm__disks_kill_stale(e);
-    if (!qm_vault_read_record(e->vault, &e->record, error)) {
-        /* It was there a moment ago. */
-        *ret_running = qm__engine_vouched(e, NULL);
-        if (*ret_running)
-            g_clear_error(error);
-        return *ret_running;
-    }
+    if (!qm_vault_read_record(e->vault, &e->record, error))
+        return ask_node(e, ret_running, error);
     if (!locked && qm__engine_is_later(e)) {
         *ret_running = true;
         return true;
@@ -214,7 +223,8 @@ look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
     if ((locked && !qm__engine_reclaim(e, true, error)) ||
         !qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error) ||
         !qm__engine_facts(e, &e->record, QM_EVENT_PROBE, &facts, error))
-        return false;
+        return qm__right_own(&e->record, e, NULL) &&
+               ask_node(e, ret_running, error);
     qm_lifecycle_decide(&e->record, QM_EVENT_PROBE, &facts, &d);
     if (d.row->action == QM_ACTION_REFUSE) {
         *ret_running = false;

@@ -9,12 +9,13 @@
  *
  * A single request that hangs counts as an outage, too.  It keeps the vault
  * locked, perhaps from another node, while the server answers all others.  So
- * does a full file system, on which the guest could not finish its shutdown.
+ * does a full file system, on which the guest could not finish its shutdown,
+ * and a libvirtd that is stopped or hangs.
  *
  * /var/lib/quickmig/postponed/RESOURCE holds "UUID PATH", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
- * null if there was no QEMU.  PATH is the mount, or the locked vault; it
- * is empty if the stop waits for a disk or for a failover.
+ * null if there was no QEMU.  PATH is the mount, the locked vault, or
+ * "libvirt:URI"; it is empty if the stop waits for a disk or for a failover.
  */
 #include "config.h"
 #include <string.h>
@@ -34,8 +35,10 @@
 #include "base/cause.h"
 #include "base/daemon.h"
 #include "engine/give-way.h"
+#include "engine/outage/libvirt-outage.h"
 #include "engine/outage/lost-disks.h"
 
+#define LIBVIRT        "libvirt:"
 #define POLL           (500 * QM_MS)
 #define POWEROFF_POLLS 6  /* between two queries of the CIB */
 #define RECORDED_S     10 /* until Pacemaker has recorded the failure */
@@ -144,7 +147,7 @@ postpone(qm_engine *e, const qm_local *vm, const char *awaited,
     }
     e->postponed = true;
     text = g_strconcat("its stop is postponed: ", cause, NULL);
-    if (*awaited != '\0')
+    if (*awaited != '\0' && !g_str_has_prefix(awaited, LIBVIRT))
         (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE,
                              text);
     qm__reconcile_request();
@@ -198,18 +201,45 @@ qm__stop_give_way(qm_engine *e, GError **why)
                             qm__stop_postpone_for_failover(e, why));
 }
 
+/* NULL: it answers, or there is no time left to find out. */
+static GError *
+ask_libvirt(const qm_engine *e, const uint8_t *uuid)
+{
+    int64_t deadline = MIN(qm__deadline_in(5 * QM_S), qm__engine_half(e));
+    GError *why = NULL;
+
+    if (qm__remaining(deadline) >= QM_S)
+        (void) qm__libvirt_answers(e->params.hypervisor, uuid, deadline, &why);
+    return why;
+}
+
 static bool
 is_libvirt_blocked(const qm_engine *e, const uint8_t *uuid)
 {
-    int64_t deadline = MIN(qm__deadline_in(5 * QM_S), e->t.fallback);
-    g_autoptr(GError) why = NULL;
-    g_autoptr(qm_vm) vm = NULL;
-    qm_vm_state state;
+    g_autoptr(GError) why = ask_libvirt(e, uuid);
 
-    return !qm__passed(deadline) &&
-           !(qm__vm_open(e->params.hypervisor, uuid, deadline, &vm, &why) &&
-             qm__vm_get_state(vm, deadline, &state, &why)) &&
-           g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+}
+
+static bool
+postpone_for_libvirt(qm_engine *e, const qm_local *vm, GError **error)
+{
+    g_autoptr(GError) why = ask_libvirt(e, vm->uuid);
+    g_autofree char *awaited = g_strconcat(LIBVIRT, e->params.hypervisor, NULL);
+
+    return why != NULL &&
+           postpone(e, vm, awaited, "libvirt does not answer", error);
+}
+
+bool
+qm__stop_lacks_libvirt(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+    qm_local vm;
+
+    if (!qm__engine_is_patient(e) && qm__engine_identify(e, &vm))
+        why = ask_libvirt(e, vm.uuid);
+    return why != NULL;
 }
 
 /* An outage that has just ended may have used up the action's time. */
@@ -341,8 +371,9 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
         /* Space that was freed meanwhile came too late for this attempt. */
         full = e->was_full != NULL ? g_steal_pointer(&e->was_full)
                                    : qm__full_mount_of_guest(vm.uuid);
-        return full == NULL || is_poweroff(e, &vm) ||
-               !postpone_for_space(e, &vm, full, error);
+        return is_poweroff(e, &vm) ||
+               !(full != NULL ? postpone_for_space(e, &vm, full, error)
+                              : postpone_for_libvirt(e, &vm, error));
     }
     if (!is_poweroff(e, &vm))
         return !postpone_for_server(e, &vm, hung, error);
@@ -418,6 +449,15 @@ qm__stop_may_drop_arrival(qm_engine *e, GError **error)
     return !e->locked_out || qm__stop_may_lose_memory(e, error);
 }
 
+/* Else fencing costs nothing, and frees the VM. */
+static bool
+node_has_guests(void)
+{
+    g_autoptr(GArray) uuids = NULL;
+
+    return !qm__vm_processes(&uuids, NULL) || uuids->len > 0;
+}
+
 bool
 qm__stop_failed(qm_engine *e, GError **error)
 {
@@ -429,6 +469,8 @@ qm__stop_failed(qm_engine *e, GError **error)
     hung = find_cause(e, vm.uuid);
     if (hung != NULL) /* if this fails, the node is fenced */
         (void) postpone_for_server(e, &vm, hung, error);
+    else if (node_has_guests())
+        (void) postpone_for_libvirt(e, &vm, error);
     return false;
 }
 
@@ -453,7 +495,7 @@ can_succeed(const char *marker)
     g_autoptr(qm_mount) full = NULL;
     g_auto(qm_local) note = {0};
     const char *awaited;
-    uuid_t uuid;
+    uuid_t uuid = {0};
 
     if (!g_file_get_contents(marker, &text, NULL, NULL) ||
         strlen(text) < UUID_STR_LEN)
@@ -470,6 +512,11 @@ can_succeed(const char *marker)
     }
     if (*awaited == '\0')
         return true;
+    if (g_str_has_prefix(awaited, LIBVIRT)) {
+        awaited += strlen(LIBVIRT);
+        return qm__libvirt_answers(*awaited != '\0' ? awaited : NULL, uuid,
+                                   qm__deadline_in(2 * QM_S), NULL);
+    }
     return (full == NULL || strcmp(full->dir, awaited) != 0) &&
            qm__path_responds(awaited, NULL) && !is_locked_vault(awaited);
 }

@@ -5,7 +5,7 @@
 
 /*
  * A stop that cannot be completed while its storage is unreachable or full,
- * or that would hold up a failover.
+ * or libvirt does not answer, or that would hold up a failover.
  */
 #include "engine/engine.h"
 
@@ -14,6 +14,8 @@
 bool qm__stop_await_server(qm_engine *e, GError **error);
 /* The same for gated disks, before the engine is opened. */
 bool qm__stop_await_disks(qm_engine *e, GError **error);
+/* Has it waited long enough for a libvirt that still does not answer? */
+bool qm__stop_lacks_libvirt(qm_engine *e);
 /* True: the stop has to fail, and @why is replaced. */
 bool qm__stop_postpone_for_failover(qm_engine *e, GError **why);
 /* The same, a few times at most.  For qm_engine.give_way. */

@@ -271,7 +271,7 @@ qm__engine_probed(qm_engine *e)
     if (e->resource != NULL)
         (void) qm__postponed_stop_poll(
             e->resource, qm__engine_call(e, e->t.end), NULL, NULL);
-    if (e->vm == NULL)
+    if (e->vm == NULL || e->cluster == NULL)
         return;
     qm__engine_tell_key(e);
     if (e->vault == NULL)

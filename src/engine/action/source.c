@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
+#include "engine/migrate/refusal.h"
 #include "engine/state/worker.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "engine/action/reclaim.h"
@@ -351,10 +352,12 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return qm__engine_clear(e, e->t.end, error);
     if (!qm__cluster_node(e->cluster, target, &node, error))
         return false;
-    if (preflight(e, &node, &why) && save_for(e, &node, &why)) {
+    if (qm__refusal_check(e, target, &why) && preflight(e, &node, &why) &&
+        save_for(e, &node, &why)) {
         qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
         return true;
     }
+    qm__refusal_record(e, target, why);
     if (e->record.state == QM_STATE_RUNNING)
         qm__disks_unbar(e);
     /* quickmig move waits for the reason.  The next image's ID would make the

@@ -16,6 +16,7 @@
 #include "engine/boot/shutdown.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
+#include "engine/migrate/refusal.h"
 #include "virt/health.h"
 #include "storage/scsi/reservation.h"
 #include "engine/integrity/disk-fingerprints.h"
@@ -293,7 +294,8 @@ power_down(qm_engine *e, GError **error)
     if (!is_sound(e))
         return shut_down(e, QM_KILL_FAILED, error);
     e->give_way = e->scheduled ? qm__stop_give_way : NULL;
-    return e->params.stop_action == QM_STOP_SAVE
+    return e->params.stop_action == QM_STOP_SAVE &&
+                   !qm__refusal_precedes_stop(e)
                ? save_or_shut_down(e, error)
                : shut_down_or_save(e, requested, error);
 }

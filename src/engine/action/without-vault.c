@@ -3,17 +3,21 @@
 /*
  * What can be said and done of a VM while its vault is away.  The node's own
  * note of what it started stands in for the record: no note, never started
- * here in this boot.
+ * here in this boot.  Where libvirt does not answer, the node's processes stand
+ * in for that, too.
  */
 #include "config.h"
 #include <inttypes.h>
 #include "base/daemon.h"
 #include "base/fail.h"
+#include "pacemaker/model/list.h"
 #include "engine/boot/shutdown.h"
 #include "engine/access/iscsi/reserved.h"
 #include "engine/engine-private.h"
+#include "engine/fencing/fencing.h"
 #include "virt/stall.h"
 #include "postpone.h"
+#include "engine/outage/libvirt-outage.h"
 #include "engine/outage/start-failure.h"
 #include "engine/outage/share-outage.h"
 #include "engine/record/guest-events.h"
@@ -33,15 +37,42 @@ qm__engine_started_here(qm_engine *e)
 
 /* The engine's open may have ended anywhere. */
 static bool
-connect_blind(qm_engine *e, const qm_local *note, GError **error)
+need_cluster(qm_engine *e, GError **error)
 {
-    int64_t deadline = qm__engine_call(e, e->t.end);
+    return e->cluster != NULL ||
+           qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster, error);
+}
 
+static bool
+connect_blind(qm_engine *e, const qm_local *note, int64_t deadline,
+              GError **error)
+{
     g_clear_pointer(&e->vm, qm__vm_close);
-    return (e->cluster != NULL ||
-            qm__cluster_open(deadline, &e->cluster, error)) &&
-           qm__vm_open(e->params.hypervisor, note->uuid, deadline, &e->vm,
+    return qm__vm_open(e->params.hypervisor, note->uuid, deadline, &e->vm,
                        error);
+}
+
+/* Afterwards e->vm is NULL unless libvirt has answered.  A libvirt that a file
+ * server blocks is left to qm__engine_is_stalled(). */
+static bool
+find_state(qm_engine *e, const qm_local *note, qm_vm_state *ret, GError **error)
+{
+    int64_t deadline = qm__engine_call(e, qm__engine_half(e));
+    g_autoptr(GError) why = NULL;
+    g_autoptr(qm_mount) hung = NULL;
+
+    if (connect_blind(e, note, deadline, &why) &&
+        qm__vm_get_state(e->vm, deadline, ret, &why))
+        return true;
+    g_clear_pointer(&e->vm, qm__vm_close);
+    if (why->code == QM_ERROR_TIMEOUT)
+        hung = qm__outage_of_node();
+    if (hung != NULL ||
+        !qm__state_by_process(e->params.hypervisor, note->uuid, ret))
+        return qm__propagate(error, &why);
+    if (*ret == QM_VM_RUNNING && qm__same(e->action, "monitor"))
+        qm__libvirt_outage_seen(why->message);
+    return true;
 }
 
 bool
@@ -50,9 +81,8 @@ qm__engine_ended_here(qm_engine *e)
     qm_vm_state state;
     g_auto(qm_local) note = {0};
 
-    if (!qm__local_read(e->params.vault, &note, NULL))
-        return false;
-    return connect_blind(e, &note, NULL) && qm__engine_state(e, &state, NULL) &&
+    return qm__local_read(e->params.vault, &note, NULL) &&
+           need_cluster(e, NULL) && find_state(e, &note, &state, NULL) &&
            state == QM_VM_NONE;
 }
 
@@ -87,17 +117,34 @@ ask_guest(qm_engine *e, const uint8_t *uuid, GError **error)
     return qm__stop_may_lose_memory(e, error);
 }
 
+/* A power-off needs no libvirt, and neither does a QEMU that has ended. */
+static bool
+end_guest(qm_engine *e, const qm_local *note, GError **error)
+{
+    bool requested = e->params.stop_action == QM_STOP_POWEROFF;
+    qm_vm_state state;
+
+    if (find_state(e, note, &state, NULL) && e->vm == NULL) {
+        if (requested)
+            (void) qm__vm_kill(note->uuid,
+                               QM_KILL_REQUESTED); /* checked next */
+        if (qm__state_by_process(e->params.hypervisor, note->uuid, &state) &&
+            state == QM_VM_NONE)
+            return true;
+    }
+    return connect_blind(e, note, qm__engine_call(e, e->t.end), error) &&
+           ask_guest(e, note->uuid, error) &&
+           qm__engine_destroy(e, note->uuid,
+                              requested ? QM_KILL_REQUESTED : QM_KILL_NO_STOP,
+                              e->t.end, error);
+}
+
 static bool
 end_blind(qm_engine *e, const qm_local *note, GError **error)
 {
     qm_gate_status gate;
 
-    if (!ask_guest(e, note->uuid, error) ||
-        !qm__engine_destroy(e, note->uuid,
-                            e->params.stop_action == QM_STOP_POWEROFF
-                                ? QM_KILL_REQUESTED
-                                : QM_KILL_NO_STOP,
-                            e->t.end, error))
+    if (!end_guest(e, note, error))
         return false;
     for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++) {
         if (qm__gate_poll(note->uuid, *disk, qm__engine_call(e, e->t.end),
@@ -119,7 +166,7 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
 
     if (!qm__engine_lock_vm(e, note->uuid, QM_WORKER_REAP, e->t.fallback,
                             error) ||
-        !connect_blind(e, note, error) || !end_blind(e, note, error))
+        !need_cluster(e, error) || !end_blind(e, note, error))
         return false;
     /* A guessed generation must not be released: it may be used later. */
     if (note->generation == 0) {
@@ -163,6 +210,7 @@ gate_vouches(qm_engine *e, const qm_local *note, const char *disk,
     if (!qm__gate_get_status(note->uuid, disk, qm__engine_call(e, e->t.end), &s,
                              error))
         return false;
+    qm__gate_follow_params(e, note->uuid, disk, &s);
     if (s.generation == note->generation &&
         (s.state == QM_GATE_OPEN || s.state == QM_GATE_RECONNECTING))
         return true;
@@ -186,8 +234,8 @@ vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
 {
     qm_vm_state state;
 
-    if (!connect_blind(e, note, error) || !qm__engine_state(e, &state, error) ||
-        !holds_disks(e, note, error))
+    (void) need_cluster(e, NULL); /* for a probe; the guest does without */
+    if (!find_state(e, note, &state, error) || !holds_disks(e, note, error))
         return false;
     return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&
            note->generation != 0;

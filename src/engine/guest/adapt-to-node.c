@@ -122,8 +122,8 @@ qm__engine_fitted_cause(const qm_engine *e, const char *why)
 
 /* QEMU has read it, and does not take it.  What it says of a CPU is about this
  * host's. */
-static bool
-is_refused(const char *message)
+bool
+qm__state_is_refused(const char *message)
 {
     return (strstr(message, "load of migration failed") != NULL ||
             strstr(message, "error while loading state") != NULL) &&
@@ -144,7 +144,8 @@ qm__engine_fault(const GError *error)
     case QM_ERROR_NOT_FOUND:
     case QM_ERROR_NO_SPACE:
     case QM_ERROR_AUTH:
-        return is_refused(error->message) ? QM_FAULT_STATE : QM_FAULT_HOST;
+        return qm__state_is_refused(error->message) ? QM_FAULT_STATE
+                                                    : QM_FAULT_HOST;
     default:
         return QM_FAULT_OTHER;
     }

@@ -355,7 +355,7 @@ qm__engine_health(qm_engine *e, bool level_10, int64_t interval_ms,
                   GError **error)
 {
     checkup c = {.e = e, .level_10 = level_10, .interval = interval_ms * QM_MS};
-    bool ok = !identify(&c) || check_guest(&c, error);
+    bool ok = e->vm == NULL || !identify(&c) || check_guest(&c, error);
 
     qm__local_clear(&c.vm);
     g_clear_error(&c.why);

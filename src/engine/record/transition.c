@@ -8,6 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "base/crash.h"
 #include "engine/access/file/nfs-unblock.h"
@@ -314,6 +315,8 @@ qm__engine_transition(qm_engine *e, qm_event event, const qm_figures *figures,
 {
     static const qm_figures none;
 
+    if (e->record.time_us > g_get_real_time() + QM_S)
+        qm__reconcile_request(); /* see pacemaker/migration-history.h */
     for (int i = 0;; i++) {
         g_autoptr(GError) why = NULL;
         qm_decision d;

@@ -224,6 +224,23 @@ end_moves(const qm_pass *p)
             why->message);
 }
 
+static void
+prune_history(const qm_pass *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (p->node.history == QM_HISTORY_MISREAD)
+        qm__warning("the nodes' clocks differ, so Pacemaker takes an old "
+                    "migration for unfinished: removing it from its history; "
+                    "synchronize the clocks");
+    if (p->node.prune_history &&
+        !qm__finished_migrations_remove(p->cib, qm__deadline_in(QM_PASS_CALL),
+                                        &why))
+        qm__warning("cannot remove old migrations from Pacemaker's history "
+                    "yet: %s",
+                    why->message);
+}
+
 void
 qm__pass_apply(qm_pass *p)
 {
@@ -237,6 +254,7 @@ qm__pass_apply(qm_pass *p)
         apply_to(p, vm);
     end_moves(p);
     end_temporary(p);
+    prune_history(p);
     qm__attributes_reconcile(p->cib, p->self.name,
                              qm__deadline_in(QM_PASS_CALL));
     g_clear_error(&why);

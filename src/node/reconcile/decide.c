@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Invariants: only a failover interrupts a transition.  A guest loses its
- * memory only if its own disk is lost, and another node would boot it.
- * tests/model/storage-loss.pml is the model of the second.  It does not cover
- * the shutdown of the guest's node; see may_take_over() in destinations.c.
+ * Invariants: only a failover or a restart loop interrupts a transition.  A
+ * guest loses its memory only if its own disk is lost, and another node would
+ * boot it. tests/model/storage-loss.pml is the model of the second.  It does
+ * not cover the shutdown of the guest's node; see may_take_over() in
+ * destinations.c.
  */
 #include "config.h"
 #include "base/each.h"
@@ -288,6 +289,16 @@ next_fence(qm_node_view *node)
                : QM_FENCE_NO;
 }
 
+/* A cluster that keeps restarting a VM never becomes idle. */
+static void
+decide_history(qm_node_view *node)
+{
+    node->prune_history = node->history == QM_HISTORY_MISREAD ||
+                          (node->history == QM_HISTORY_STALE && node->idle);
+    if (node->history != QM_HISTORY_FINE && !node->prune_history)
+        again_in(node, 1);
+}
+
 void
 qm__reconcile_decide(qm_node_view *node)
 {
@@ -299,6 +310,7 @@ qm__reconcile_decide(qm_node_view *node)
         decide_move(node, vm);
         decide_storage(node, vm);
     }
+    decide_history(node);
     node->fence = next_fence(node);
     node->manage_all = node->all_unmanaged && node->unclean && node->idle;
     if (node->fence != QM_FENCE_NO || node->all_unmanaged)

@@ -9,6 +9,7 @@
  */
 #include "base/timeouts.h"
 #include "memory.h"
+#include "pacemaker/migration-history.h"
 
 #define QM_CHECK_VALID (40 * QM_S) /* a check of lost storage takes a while */
 
@@ -69,11 +70,13 @@ typedef struct {
     bool unclean;               /* a node has to be fenced */
     bool all_unmanaged;         /* by a command, for its probes */
     const char *fence_obstacle; /* why this node must stay; NULL: it may go */
-    qm_rival rival;             /* another node has announced its fencing */
+    qm_migration_history history;
+    qm_rival rival; /* another node has announced its fencing */
 
     qm_fence fence;        /* of this node; updated by the decision */
     const char *waits_for; /* a VM that keeps it from being fenced; or NULL */
     bool manage_all;       /* again, for a failover */
+    bool prune_history;    /* remove the finished migrations */
     unsigned next_s;       /* until the next pass */
 } qm_node_view;
 

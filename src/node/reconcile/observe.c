@@ -327,6 +327,8 @@ qm__pass_observe(qm_pass *p, GError **error)
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         busy |= observe_vm(p, vm);
     p->node.now = qm__now();
+    p->node.history = qm__migration_history(p->cib, g_get_real_time() / QM_S);
+    busy |= p->node.history == QM_HISTORY_STALE;
     if (!read_parameters(p, error))
         return false;
     if (!busy && p->temporary->len == 0 && p->node.fence == QM_FENCE_NO)

@@ -298,9 +298,11 @@ end_leftovers(const round_state *r)
         } else if (ev->topic == QM_TOPIC_NODE &&
                    qm__cib_node(r->snapshot.cib, ev->subject) == NULL) {
             qm__problem_gone(r->in, 0, QM_EV_NODE_REMOVED, ev->subject);
+            qm__problem_gone(r->in, 0, QM_EV_LIBVIRT_UP, ev->subject);
         } else if (ev->topic >= QM_TOPIC_VM &&
                    qm__cib_primitive(r->snapshot.cib, ev->subject) == NULL) {
             end_problems(r->in, ev->subject);
+            qm__problem_gone(r->in, 0, QM_EV_VM_STABLE, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_BACKUP_OK, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_RESTORE_TEST_OK, ev->subject);
         }
@@ -334,6 +336,7 @@ inspect(round_state *r)
     QM_EACH (vm, status->resources)
         if (vm->vm && qm__cib_primitive(r->snapshot.cib, vm->id) != NULL)
             inspect_vm(r, vm);
+    qm__inspect_restarts(r->in, r->snapshot.cib);
     end_leftovers(r);
     if (r->recovering)
         qm__inspect_again_in(r->in, 0);

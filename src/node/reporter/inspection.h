@@ -11,6 +11,7 @@
 #include "base/timeouts.h"
 #include "errand.h"
 #include "events/event-log.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
     qm_errand errand;
@@ -18,6 +19,7 @@ typedef struct {
     int64_t deep_due;  /* of the checks that are made less often */
     GHashTable *since; /* key to when a problem was first seen, wall clock µs */
     GHashTable *left;  /* node to when it may have failed, likewise */
+    GHashTable *starts; /* see inspect-restarts.c */
     const char *self;
     int64_t began_us; /* this reporter */
     /* During a round: */
@@ -45,6 +47,9 @@ qm__problem_seen(qm_inspection *in, int64_t delay, qm_ev_type type,
 /* Records the end @type, if the problem is open and at least @age old. */
 void qm__problem_gone(qm_inspection *in, int64_t age, qm_ev_type type,
                       const char *subject);
+
+/* Reports the VMs that Pacemaker restarts again and again. */
+void qm__inspect_restarts(qm_inspection *in, const qm_cib *cib);
 
 /* The errands; each gets its qm_inspection. */
 void qm__inspect_cluster(void *inspection);

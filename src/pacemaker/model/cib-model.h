@@ -123,6 +123,7 @@ typedef struct qm_cib_action {
     int status; /* QM_EXEC_* */
     int rc;     /* -1 here and below: not recorded */
     int64_t interval_ms, duration_ms;
+    int64_t time_s; /* since 1970, by its node's clock */
 } qm_cib_action;
 
 typedef struct qm_node_state {

@@ -225,6 +225,7 @@ read_action(qm_cib *cib, const xmlNode *n, qm_cib_action *a)
     a->rc = (int) qm__arena_number(n, "rc-code", -1);
     a->interval_ms = qm__arena_number(n, "interval", -1);
     a->duration_ms = qm__arena_number(n, "exec-time", -1);
+    a->time_s = qm__arena_number(n, "last-rc-change", -1);
 }
 
 static void

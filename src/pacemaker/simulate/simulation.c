@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/refuse.h"
 #include "pacemaker/edit/elements.h"
+#include "pacemaker/migration-history.h"
 #include "simulation.h"
 
 #define TRANSITIONS_MAX 5
@@ -148,6 +149,7 @@ qm__simulation_new(const qm_cib *cib, qm_simulation **ret, GError **error)
     s->effects = qm__effects_new();
     s->restless = qm__effects_new();
     s->draft = qm__draft_new(cib);
+    qm__finished_migrations_drop(cib, s->draft);
     trim(qm__draft_root(s->draft));
     if (!qm__simulation_run(s, error))
         return false;

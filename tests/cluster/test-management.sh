@@ -1,0 +1,103 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 900
+# all: each case takes minutes; sim/scenarios has them, too
+#
+# A stopped libvirtd, a wrong clock or an array that is away for all nodes costs a running
+# guest nothing.
+#
+#   test-management.sh [STEP...]
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/cluster/pools.sh
+. "$(dirname "$0")/pools.sh"
+# shellcheck source=tests/cluster/share-outage.sh
+. "$(dirname "$0")/share-outage.sh"
+
+has_event() { # TYPE
+    on n2 quickmig events --json | jq -e "any(.events[]; .type == \"$1\")" >/dev/null
+}
+
+stopped_libvirtd() {
+    local node
+    say "libvirtd is stopped"
+    node=$(vm_node web)
+    vm_remember web
+    lab libvirtd "$node" stop
+    LAB_POLL=2 lab_wait_until 120 has_event libvirt-down || die "it is not reported"
+    has_not_failed web
+    say "a stop waits for it"
+    on n2 crm_resource -r web --meta -p target-role -v Stopped
+    await_postponed web
+    on n2 crm_resource -r web --meta -p target-role -v Started
+    lab libvirtd "$node" start
+    await_no_hold
+    vm_same_boot web
+}
+
+wrong_clock() {
+    local node
+    say "the clock of n3 is two hours behind"
+    [[ $(vm_node web) == n2 ]] || ends n1 0 quickmig move web n2
+    lab pacemaker n3 stop
+    QM_LAB_ENVIRONMENT="LD_PRELOAD=$QM_BUILD/tests/cluster/.libs/skewed-clock.so QM_SKEW_S=-7200" \
+        lab pacemaker n3 start
+    lab_wait_until 60 daemon_runs n3 || die "n3 has no quickmigd"
+    cluster_idle
+    vm_remember web
+    for node in n3 n1 n3; do
+        vm_move web $node
+    done
+    on n1 crm_attribute --name unrelated --update 1
+    cluster_idle
+    vm_same_boot web
+}
+
+frozen_array() {
+    say "the array is away for longer than reconnect_limit"
+    vm_remember web
+    lab target freeze
+    stays_until $((SECONDS + 140))
+    lab target thaw
+    cluster_idle
+    vm_same_boot web
+}
+
+# With on_storage_loss=auto the guest is powered off.
+returning_array() {
+    local node before
+    say "the VM stays where it is booted when the array returns"
+    ends n1 0 quickmig set web on_storage_loss=auto reconnect_limit=5 stop_action=save
+    cluster_idle
+    vm_remember web
+    before=$(saves)
+    lab target freeze
+    LAB_POLL=2 lab_wait_until 600 failed_everywhere || die "its starts do not fail"
+    lab target thaw
+    vm_other_boot web
+    node=$(vm_node web)
+    LAB_POLL=2 lab_wait_until 120 is_false cib_has "//nvpair[starts-with(@name,'fail-count-web#start')]" ||
+        die "a failed start is left"
+    cluster_idle
+    [[ $(vm_node web) == "$node" && $(saves) == "$before" ]] || die "it has left $node"
+}
+
+saves() {
+    cat "$(log_of n1)" "$(log_of n2)" "$(log_of n3)" | grep -c 'RUNNING -> SAVING' || true
+}
+
+failed_everywhere() {
+    cib_has "//status[count(.//nvpair[starts-with(@name,'fail-count-web#start')]) = 3]"
+}
+
+cluster_up 3
+plain_vm n1 web --disk-url "$(lab lun create web-disk 64M)" --tick 1000 --disk 1000 --live-safe
+VM_VAULT[web]=$(lab lun create web-vault 512M)
+ends n1 0 quickmig protect web --vault "${VM_VAULT[web]}"
+ends n1 0 quickmig set web stop_action=shutdown
+cluster_idle
+[[ $# -gt 0 ]] || set -- frozen_array stopped_libvirtd returning_array wrong_clock
+for step; do "$step"; done
+say ok
