@@ -74,22 +74,21 @@ returning_array() {
     vm_remember web
     before=$(saves)
     lab target freeze
-    LAB_POLL=2 lab_wait_until 600 failed_everywhere || die "its starts do not fail"
+    LAB_POLL=2 lab_wait_until 300 has_failed_start || die "its start does not fail"
     lab target thaw
     vm_other_boot web
     node=$(vm_node web)
-    LAB_POLL=2 lab_wait_until 120 is_false cib_has "//nvpair[starts-with(@name,'fail-count-web#start')]" ||
-        die "a failed start is left"
+    LAB_POLL=2 lab_wait_until 120 is_false has_failed_start || die "a failed start is left"
     cluster_idle
     [[ $(vm_node web) == "$node" && $(saves) == "$before" ]] || die "it has left $node"
 }
 
-saves() {
-    cat "$(log_of n1)" "$(log_of n2)" "$(log_of n3)" | grep -c 'RUNNING -> SAVING' || true
+has_failed_start() {
+    cib_has "//nvpair[starts-with(@name,'fail-count-web#start')]"
 }
 
-failed_everywhere() {
-    cib_has "//status[count(.//nvpair[starts-with(@name,'fail-count-web#start')]) = 3]"
+saves() {
+    cat "$(log_of n1)" "$(log_of n2)" "$(log_of n3)" | grep -c 'RUNNING -> SAVING' || true
 }
 
 cluster_up 3

@@ -18,6 +18,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "engine/local.h"
+#include "engine/outage/storage-wait.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/cluster-attributes.h"
 #include "pacemaker/model/published.h"
@@ -301,6 +302,16 @@ qm__attr_batch_drop(qm_attr_batch *batch, const char *prefix)
     }
 }
 
+/* One that still waits for its vault has left no note. */
+static bool
+is_starting(const char *resource)
+{
+    g_autoptr(qm_storage_wait) start =
+        qm__storage_wait_find(resource, INT64_MAX);
+
+    return start != NULL && !start->finished && !qm__passed(start->failed_at);
+}
+
 /* A start that has begun meanwhile may succeed, and a ban would stop it. */
 static bool
 bans_own_guest(const change *c)
@@ -308,7 +319,8 @@ bans_own_guest(const change *c)
     g_auto(qm_local) note = {0};
 
     return c->banned_vault != NULL &&
-           qm__local_read(c->banned_vault, &note, NULL);
+           (is_starting(c->name + strlen(QM_TOLD_ELIGIBLE)) ||
+            qm__local_read(c->banned_vault, &note, NULL));
 }
 
 static bool
