@@ -11,6 +11,7 @@
 #include "move-constraints.h"
 #include "move-guard.h"
 #include "mover.h"
+#include "pacemaker/rest.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/diagnose/explain.h"
 
@@ -21,7 +22,8 @@
 #define WITHDRAWN    (5 * QM_S)  /* the same, once the constraint is removed */
 #define IDLE         (60 * QM_S) /* for all that Pacemaker does */
 
-#define TOO_LONG "took longer than its --timeout"
+#define NOT_WANTED "was overruled: the VM was unmanaged or banned meanwhile"
+#define TOO_LONG   "took longer than its --timeout"
 
 void
 qm__mover_notify(const qm_mover *v, const char *format, ...)
@@ -257,6 +259,7 @@ bool
 qm__mover_hand_over(qm_mover *v, GError **error)
 {
     v->constrained = true;
+    v->check_at = qm__deadline_in(WITHDRAWN);
     v->begin_by = qm__deadline_in(BEGIN);
     v->mode_set = v->request->mode != NULL && v->stage != QM_STAGE_BLIND;
     return !v->mode_set ||
@@ -335,6 +338,22 @@ fail_unmoved(const qm_mover *v, const char *node, GError **error)
     return qm__move_refuse_unmoved(v, node, error);
 }
 
+/* Pacemaker is idle, although a pre-copy waits for it.  A stop kills the
+ * worker, which then reports nothing. */
+static void
+check_abandoned(qm_mover *v, const qm_migration *m, const qm_arrival *at)
+{
+    if (v->cancelled != NULL || m == NULL || !m->has_source ||
+        m->source.phase > QM_PHASE_WAIT || !qm__passed(v->check_at))
+        return;
+    v->check_at = qm__deadline_in(WITHDRAWN);
+    if (qm__dc_state(qm__deadline_in(CALL)) != QM_DC_IDLE)
+        return;
+    v->idle = at->nowhere;
+    if (!at->nowhere)
+        qm__mover_cancel(v, NOT_WANTED);
+}
+
 bool
 qm__mover_poll(qm_mover *v, GError **error)
 {
@@ -347,6 +366,7 @@ qm__mover_poll(qm_mover *v, GError **error)
     if (!qm__arrival_poll(v->ctx, v->target, &at, error))
         return false;
     if (!has_ended(v, m, &at)) {
+        check_abandoned(v, m, &at);
         g_free(at.node);
         return true;
     }
