@@ -72,8 +72,8 @@ tutorial() {
     guide_shows n1 tutorial "quickmig protect"
     [[ $(vault_of web) == "$POOL"/web-* ]] || die "vault: $(vault_of web)"
     [[ $(on n1 cat /run/libvirt/qemu/web.pid) == "$pid" ]] || die "protect has replaced QEMU"
-    guide n1 tutorial "quickmig doctor"
     guide n1 tutorial "quickmig move"
+    guide n1 tutorial "quickmig doctor"
     [[ $(vm_node web) == n2 ]] || die "web has not moved"
     vm_same_boot web
     lab_wait_until 20 has_no_image web || die "the migration has left its image"

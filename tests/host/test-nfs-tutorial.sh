@@ -51,7 +51,7 @@ tutorial() {
     same_boot n1
     follow $PAGE "3. Check it"
     said "a failover ends the fenced node's NFS lease"
-    move_to n2
+    same_boot n2
 }
 
 switch() {

@@ -31,7 +31,7 @@
 - name: Update the node
   ansible.builtin.include_tasks: update-node.yml
   vars:
-    quickmig_expected_warnings: [versions]
+    quickmig_expected_warnings: [versions, storage-loss]  # the drains end the latter
   when:
     - not ansible_check_mode
     - >-
