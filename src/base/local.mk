@@ -40,6 +40,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/mounts.h \
 	src/base/pace.c \
 	src/base/pace.h \
+	src/base/parse.c \
+	src/base/parse.h \
 	src/base/patience.c \
 	src/base/patience.h \
 	src/base/plain.c \

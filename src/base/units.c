@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include <string.h>
 #include "units.h"
 
 char *
@@ -53,25 +52,4 @@ qm__local_time(int64_t time_us)
     if (time_us == 0 || t == NULL)
         return g_strdup("-");
     return g_date_time_format(t, "%Y-%m-%d %H:%M:%S");
-}
-
-bool
-qm__bytes_parse(const char *text, uint64_t *ret)
-{
-    static const char units[] = "KMGT";
-    char *end;
-    uint64_t n = g_ascii_strtoull(text, &end, 10);
-    const char *unit =
-        *end != '\0' ? strchr(units, g_ascii_toupper(*end)) : NULL;
-    unsigned shift = unit != NULL ? 10 * (unsigned) (unit - units + 1) : 0;
-
-    end += unit != NULL;
-    if (g_ascii_isdigit(text[0]) && n > 0 &&
-        n <= (uint64_t) INT64_MAX >> shift &&
-        (*end == '\0' ||
-         (unit != NULL && g_ascii_strcasecmp(end, "iB") == 0))) {
-        *ret = n << shift;
-        return true;
-    }
-    return false;
 }

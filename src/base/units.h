@@ -15,7 +15,4 @@ char *qm__duration(uint64_t us);                       /* "20 ms"; 0: "-" */
 char *qm__speed(uint64_t bytes, uint64_t duration_us); /* "312 MB/s"; "-" */
 char *qm__local_time(int64_t time_us);                 /* 2026-11-23 06:21:07 */
 
-/* "20G", "20GiB", "20480M", or bytes; not 0. */
-bool qm__bytes_parse(const char *text, uint64_t *ret);
-
 #endif

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "audit.h"
 #include "events/event-log.h"
+#include "names.h"
 #include "ops/overlap.h"
 #include "privileges.h"
 
@@ -68,19 +69,22 @@ command_line(const cli_command *command, char **argv)
 
 /* Only root can write the log, and only on a cluster node. */
 bool
-cli_run_recorded(const cli_command *command, char **argv, const cli_options *o,
+cli_run_recorded(const cli_command *command, char **argv, cli_options *o,
                  cli_output *out, GError **error)
 {
     g_autofree char *user = NULL, *node = NULL, *line = NULL, *cause = NULL,
                     *text = NULL;
 
     if (geteuid() != 0 || only_reads(command, o))
-        return cli_run_handler(command, o, out, error);
+        return cli_check_privileges(command, o, error) &&
+               cli_resolve_names(command, o, error) &&
+               cli_run_handler(command, o, out, error);
     user = user_name();
     node = qm__ev_self();
     line = command_line(command, argv);
     (void) qm__ev_post(QM_EV_COMMAND, user, node, line);
-    if ((o->rehearse ||
+    if (cli_resolve_names(command, o, error) &&
+        (o->rehearse ||
          qm__op_admit(command->name, o->as != NULL ? o->as : o->args[0],
                       error)) &&
         cli_run_handler(command, o, out, error))

@@ -8,10 +8,11 @@
  */
 #include "options.h"
 
-/* As cli_run_handler().  One that changes something is recorded, and has to be
- * admitted (ops/overlap.h).  @argv: what follows its name. */
-bool cli_run_recorded(const cli_command *command, char **argv,
-                      const cli_options *o, cli_output *out, GError **error);
+/* Runs a command, with the canonical names in @o.  One that changes something
+ * is recorded, and has to be admitted (ops/overlap.h).  @argv: what follows its
+ * name. */
+bool cli_run_recorded(const cli_command *command, char **argv, cli_options *o,
+                      cli_output *out, GError **error);
 /* @text without what may be a password or token.  Pure; the caller frees. */
 char *cli_redact(const char *text);
 

@@ -4,6 +4,7 @@
  * quickmig backup.
  */
 #include "config.h"
+#include "base/parse.h"
 #include "cli.h"
 #include "cmd-vm.h"
 #include "ops/backup/backup-batch.h"
@@ -89,12 +90,28 @@ find_misuse(const cli_options *o)
 {
     if (o->forget)
         return o->dry_run ? "--forget has no --dry-run" : NULL;
-    if (o->keep < 0 || o->keep_daily < 0 || o->keep_weekly < 0 ||
-        o->keep_monthly < 0)
-        return "the --keep options take a number from 1";
     return (o->args[1] != NULL) == (bool) o->all
                ? "give either VMs or --all, and then DIR"
                : NULL;
+}
+
+bool
+cli_bandwidth(const cli_options *o, uint64_t *ret, GError **error)
+{
+    uint64_t rate = 0;
+
+    if (o->bandwidth != NULL && !qm__parse_rate(o->bandwidth, &rate))
+        return qm__fail_usage(error,
+                              "--bandwidth takes bytes per second, such as "
+                              "100M or 100MB/s, not \"%s\"",
+                              o->bandwidth);
+    if (rate > 0 && rate < QM_BANDWIDTH_MIN)
+        return qm__fail_usage(error,
+                              "--bandwidth takes 1M or more, which is %d bytes "
+                              "per second; \"%s\" is %d",
+                              QM_BANDWIDTH_MIN, o->bandwidth, (int) rate);
+    *ret = rate;
+    return true;
 }
 
 bool
@@ -122,10 +139,8 @@ cli_backup(const cli_options *o, cli_output *out, GError **error)
             .keep = {(unsigned) o->keep, (unsigned) o->keep_daily,
                      (unsigned) o->keep_weekly, (unsigned) o->keep_monthly}};
     }
-    if (o->bandwidth != NULL &&
-        (!qm__bytes_parse(o->bandwidth, &batch.each.bandwidth) ||
-         batch.each.bandwidth < QM_BANDWIDTH_MIN))
-        return qm__fail_usage(error, "backup: --bandwidth takes 1M or more");
+    if (!cli_bandwidth(o, &batch.each.bandwidth, error))
+        return qm__fail_prefixed(error, "backup: ");
     cli_json_bool(out->json, "dry_run", o->dry_run);
     cli_json_array(out->json, "backups");
     if (!qm__op_backup(&o->op, &batch, &t.last) ||

@@ -4,9 +4,10 @@
  * quickmig cluster stop and cluster start.
  */
 #include "config.h"
+#include "base/parse.h"
+#include "base/timeouts.h"
 #include "cli.h"
 #include "ops/placement/cluster-power.h"
-#include "pacemaker/model/cib-model.h"
 
 #define HOLD_MIN 10 /* seconds */
 #define HOLD_MAX 86400
@@ -42,7 +43,9 @@ run(const cli_options *o, const qm_cluster_power_request *request,
 bool
 cli_cluster_stop(const cli_options *o, cli_output *out, GError **error)
 {
-    int64_t hold = o->hold != NULL ? qm__cib_time(o->hold) / 1000 : 0;
+    int64_t us;
+    int64_t hold =
+        o->hold != NULL && qm__parse_time(o->hold, QM_S, &us) ? us / QM_S : 0;
     const qm_cluster_power_request request = {true, (unsigned) hold};
 
     if (o->hold != NULL && (hold < HOLD_MIN || hold > HOLD_MAX))

@@ -4,6 +4,7 @@
  * quickmig attach, detach, resize, move-disk and release.
  */
 #include "config.h"
+#include "base/parse.h"
 #include <string.h>
 #include "cli.h"
 #include "cmd-vm.h"
@@ -27,7 +28,7 @@ report(const qm_disk_change *r, const char *disk, const char *text,
 static bool
 parse_size(const char *text, uint64_t *ret, GError **error)
 {
-    return qm__bytes_parse(text, ret) ||
+    return qm__parse_size(text, ret) ||
            qm__fail_usage(error,
                           "\"%s\" is not a size such as 20G, 20480M or bytes",
                           text);

@@ -9,35 +9,19 @@
 #include <string.h>
 #include "base/daemon.h"
 #include "base/fd.h"
+#include "base/parse.h"
 #include "base/strv.h"
 #include "base/timeouts.h"
 #include "cmd-events.h"
 #include "events/event-log.h"
 #include "events/incident.h"
+#include "names.h"
 #include "ops/notify/notify.h"
 #include "ops/status/watch.h"
 #include "print.h"
 
 #define WIDTH     100
 #define IN_STATUS 5 /* incidents */
-
-static int64_t
-parse_age(const char *text)
-{
-    static const struct {
-        const char *unit;
-        int64_t seconds;
-    } units[] = {{"s", 1},    {"m", 60},    {"min", 60},
-                 {"h", 3600}, {"d", 86400}, {"w", 604800}};
-    char *unit;
-    int64_t n = g_ascii_strtoll(text, &unit, 10);
-
-    for (size_t i = 0;
-         g_ascii_isdigit(*text) && n < 1000000 && i < G_N_ELEMENTS(units); i++)
-        if (strcmp(unit, units[i].unit) == 0)
-            return n * units[i].seconds * QM_S;
-    return -1;
-}
 
 bool
 cli_parse_since(const char *text, int64_t now_us, int64_t *ret_us,
@@ -46,8 +30,10 @@ cli_parse_since(const char *text, int64_t now_us, int64_t *ret_us,
     static const char *const endings[] = {"", ":00", " 00:00:00"};
     g_autoptr(GTimeZone) zone = g_time_zone_new_local();
     g_autoptr(GDateTime) time = NULL;
-    int64_t age = parse_age(text);
+    int64_t age = -1;
 
+    if (!g_str_has_suffix(text, "M"))         /* that may mean months */
+        (void) qm__parse_time(text, 0, &age); /* else it is a date */
     for (size_t i = 0; time == NULL && i < G_N_ELEMENTS(endings); i++) {
         g_autofree char *whole = g_strconcat(text, endings[i], NULL);
 
@@ -160,10 +146,49 @@ print_events(view *v, cli_output *out)
     }
 }
 
+static bool
+is_mentioned(const GPtrArray *log, const char *name)
+{
+    QM_EACH_IN (const qm_ev, ev, log)
+        if (ev->level != QM_LEVEL_INTERNAL &&
+            (g_str_equal(ev->subject, name) || g_str_equal(ev->node, name)))
+            return true;
+    return false;
+}
+
+/* The log comes first: it also knows removed nodes, and needs no cluster.  The
+ * caller frees. */
+static char *
+name_in_log(const cli_options *o, const GPtrArray *log, const char *name)
+{
+    char *canonical;
+
+    if (is_mentioned(log, name))
+        return g_strdup(name);
+    QM_EACH_IN (const qm_ev, ev, log) {
+        const char *node = ev->topic == QM_TOPIC_NODE ? ev->subject : ev->node;
+
+        if (ev->level != QM_LEVEL_INTERNAL &&
+            g_ascii_strcasecmp(node, name) == 0)
+            return g_strdup(node);
+    }
+    canonical = cli_canonical_name(&o->op, name);
+    if (!o->watch && !o->json && !is_mentioned(log, canonical))
+        cli_warn("no event mentions a VM, node or user called %s", name);
+    return canonical;
+}
+
 bool
 cli_events(const cli_options *o, cli_output *out, GError **error)
 {
-    return show(o, print_events, out, error);
+    g_autoptr(GPtrArray) log = o->args[0] != NULL ? qm__ev_log_load() : NULL;
+    g_auto(GStrv) names = g_new0(char *, g_strv_length(o->args) + 1);
+    cli_options resolved = *o;
+
+    for (guint i = 0; o->args[i] != NULL; i++)
+        names[i] = name_in_log(o, log, o->args[i]);
+    resolved.args = names;
+    return show(&resolved, print_events, out, error);
 }
 
 /* --- incidents ----------------------------------------------------------- */

@@ -4,6 +4,8 @@
  * quickmig jobs and cancel.
  */
 #include "config.h"
+#include "base/strv.h"
+#include "names.h"
 #include <unistd.h>
 #include "base/timeouts.h"
 #include "cli.h"
@@ -133,13 +135,28 @@ print_jobs(void *opaque, const qm_jobs *jobs)
     return true;
 }
 
+/* Also as typed: the subject of protect or send is not a resource. */
+static GStrv
+spellings(const cli_options *o)
+{
+    GStrv names = g_strdupv(o->args);
+
+    for (char **name = o->args; *name != NULL; name++) {
+        g_autofree char *canonical = cli_canonical_name(&o->op, *name);
+
+        qm__strv_append(&names, canonical);
+    }
+    return names;
+}
+
 bool
 cli_jobs(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GString) last = g_string_new(NULL);
     bool watch = o->watch || o->until_done;
     printer p = {o->json, watch, watch ? last : out->text};
-    const qm_jobs_request request = {.names = o->args,
+    g_auto(GStrv) names = spellings(o);
+    const qm_jobs_request request = {.names = names,
                                      .mode = o->until_done ? QM_JOBS_UNTIL_DONE
                                              : watch       ? QM_JOBS_WATCH
                                                            : QM_JOBS_ONCE,
@@ -179,11 +196,23 @@ cancel_operation(const cli_options *o, const qm_running_op *op, cli_output *out,
     return true;
 }
 
+static const qm_running_op *
+find_operation(const cli_options *o, const GArray *ops)
+{
+    const qm_running_op *op = qm__op_find_cancellable(ops, o->args[0]);
+    g_autofree char *name = NULL;
+
+    if (op != NULL || ops->len == 0)
+        return op;
+    name = cli_canonical_name(&o->op, o->args[0]);
+    return qm__op_find_cancellable(ops, name);
+}
+
 bool
 cli_cancel(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GArray) ops = qm__ops_of_cluster();
-    const qm_running_op *op = qm__op_find_cancellable(ops, o->args[0]);
+    const qm_running_op *op;
     g_autoptr(GError) why = NULL, disk = NULL;
     qm_job job;
     bool found;
@@ -199,8 +228,8 @@ cli_cancel(const cli_options *o, cli_output *out, GError **error)
     if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) && geteuid() == 0 &&
         cli_cancel_disk_move(o, out, &disk))
         return true;
-    if (op != NULL && disk == NULL &&
-        g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+    if (disk == NULL && g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) &&
+        (op = find_operation(o, ops)) != NULL)
         return cancel_operation(o, op, out, error);
     g_propagate_error(error, g_error_copy(disk != NULL ? disk : why));
     return false;

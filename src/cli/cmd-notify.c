@@ -5,20 +5,41 @@
  */
 #include "config.h"
 #include <stdio.h>
+#include <unistd.h>
+#include "base/parse.h"
 #include "cmd-events.h"
 #include "events/event-log.h"
 #include "ops/notify/notify.h"
 
-/* With "-", a token appears neither in ps nor in the shell's history. */
-static char *
-read_argument(const cli_options *o)
+/* With "-", a token appears neither in ps nor in the shell's history.  On a
+ * terminal, Enter ends the input. */
+static bool
+read_argument(const cli_options *o, char **ret, GError **error)
 {
+    g_autofree char *found = NULL;
     char line[4096];
 
-    if (!g_str_equal(o->args[0], "-"))
-        return g_strdup(o->args[0]);
-    return g_strdup(fgets(line, sizeof line, stdin) != NULL ? g_strstrip(line)
-                                                            : "");
+    if (!g_str_equal(o->args[0], "-")) {
+        *ret = g_strdup(o->args[0]);
+        return true;
+    }
+    while (fgets(line, sizeof line, stdin) != NULL) {
+        char *text = qm__skip_bom(line);
+
+        if (strlen(line) == sizeof line - 1)
+            return qm__fail_usage(error, "the URL is too long");
+        if (*g_strstrip(text) != '\0' && found != NULL)
+            return qm__fail_usage(error, "standard input has several lines: "
+                                         "give one URL at a time");
+        if (*text != '\0')
+            found = g_strdup(text);
+        if (isatty(STDIN_FILENO))
+            break;
+    }
+    if (found == NULL)
+        return qm__fail_usage(error, "standard input has no URL");
+    *ret = g_steal_pointer(&found);
+    return true;
 }
 
 static void
@@ -34,12 +55,13 @@ cli_notify_add(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GPtrArray) log = qm__ev_log_load();
     g_autoptr(GPtrArray) all = qm__receivers(log);
-    g_autofree char *url = read_argument(o);
+    g_autofree char *url = NULL;
     g_autoptr(qm_receiver) r = NULL;
     g_autoptr(GError) why = NULL;
     const qm_receiver *before;
 
-    if (!qm__receiver_new(url, o->heartbeat, &r, &why))
+    if (!read_argument(o, &url, &why) ||
+        !qm__receiver_new(url, o->heartbeat, &r, &why))
         return qm__fail_usage(error, "notify add: %s", why->message);
     if (!qm__op_notify_set(&o->op, r, true, error))
         return false;
@@ -58,9 +80,12 @@ cli_notify_remove(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GPtrArray) log = qm__ev_log_load();
     g_autoptr(GPtrArray) all = qm__receivers(log);
-    g_autofree char *what = read_argument(o);
-    const qm_receiver *r = qm__receiver_require(all, what, error);
+    g_autofree char *what = NULL;
+    const qm_receiver *r;
 
+    if (!read_argument(o, &what, error))
+        return qm__fail_prefixed(error, "notify remove: ");
+    r = qm__receiver_require(all, what, error);
     if (r == NULL || !qm__op_notify_set(&o->op, r, false, error))
         return false;
     g_string_append_printf(out->text, "%s is removed\n", r->name);

@@ -96,7 +96,6 @@ print_json(const qm_protected *p, JsonBuilder *b)
 static bool
 check_usage(const cli_options *o, GError **error)
 {
-    static const char *const modes[] = {"report", "restart", "off", NULL};
     const char *wrong = NULL;
 
     if (!o->all && o->args[0] == NULL)
@@ -106,9 +105,6 @@ check_usage(const cli_options *o, GError **error)
         wrong = "--all takes no VM, --vault or --xml";
     else if (o->vault != NULL && o->pool != NULL)
         wrong = "give --vault or --pool, not both";
-    else if (o->health_check != NULL &&
-             !g_strv_contains(modes, o->health_check))
-        wrong = "--health-check takes report, restart or off";
     if (wrong != NULL)
         g_set_error(error, QM_USAGE_ERROR, 0, "protect: %s", wrong);
     return wrong == NULL;

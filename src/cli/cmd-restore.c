@@ -4,9 +4,11 @@
  * quickmig restore and clone.
  */
 #include "config.h"
+#include "base/share-files.h"
 #include <string.h>
 #include "cli.h"
 #include "cmd-vm.h"
+#include "names.h"
 #include "ops/backup/backup-check.h"
 #include "ops/data/clone.h"
 #include "ops/remote/holder.h"
@@ -34,13 +36,14 @@ print_paths(const char *title, GStrv paths, GString *out)
 }
 
 static bool
-list(const cli_options *o, const char *dir, cli_output *out, GError **error)
+list(const cli_options *o, const char *vm, const char *dir, cli_output *out,
+     GError **error)
 {
     g_autoptr(cli_table) t = cli_table_new("POINT|TAKEN|LEVEL|STATE");
     g_autoptr(GPtrArray) points = NULL;
     unsigned damaged = 0;
 
-    if (!qm__points_find(dir, o->args[0], &points, error) ||
+    if (!qm__points_find(dir, vm, &points, error) ||
         !qm__points_check(&(qm_session){.ctx = &o->op}, points, o->verify,
                           error))
         return false;
@@ -67,8 +70,7 @@ list(const cli_options *o, const char *dir, cli_output *out, GError **error)
     if (points->len > 0)
         cli_table_print(t, out->text);
     else
-        g_string_append_printf(out->text, "%s has no backup of %s\n", dir,
-                               o->args[0]);
+        g_string_append_printf(out->text, "%s has no backup of %s\n", dir, vm);
     if (o->verify && points->len == 0)
         return qm__fail(error, QM_ERROR_NOT_FOUND,
                         "there is nothing to verify");
@@ -156,12 +158,26 @@ find_misuse(const cli_options *o)
     return o->as != NULL && o->delete_old ? "--as replaces no files" : NULL;
 }
 
+/* Backups are stored under the domain name.  The caller frees. */
+static char *
+vm_of(const cli_options *o, const char *dir)
+{
+    g_autofree char *own = g_build_filename(dir, o->args[0], NULL);
+
+    return dir != NULL &&
+                   (o->list || o->verify || o->rehearse || o->as != NULL) &&
+                   !qm__file_may_exist(own)
+               ? cli_domain_name(&o->op, o->args[0])
+               : g_strdup(o->args[0]);
+}
+
 bool
 cli_restore(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *dir = cli_absolute(o->args[1]), *to = cli_absolute(o->to);
     g_autofree char *scratch = cli_absolute(o->scratch);
-    const qm_restore_request request = {.vm = o->args[0],
+    g_autofree char *vm = vm_of(o, dir);
+    const qm_restore_request request = {.vm = vm,
                                         .dir = dir,
                                         .point = o->point,
                                         .as = {o->as, to, o->pool, o->vault,
@@ -181,7 +197,7 @@ cli_restore(const cli_options *o, cli_output *out, GError **error)
     if (o->rehearse)
         return rehearse(o, &request, out, error);
     if (o->list || o->verify)
-        return list(o, dir, out, error);
+        return list(o, vm, dir, out, error);
     if (o->delete_old &&
         !qm__op_may_discard(&o->op, error,
                             "Delete the replaced disks of %s for good?",

@@ -7,6 +7,7 @@
 #include "base/strv.h"
 #include "cli.h"
 #include "cmd-vm.h"
+#include "names.h"
 #include "ops/backup/schedule.h"
 #include "pacemaker/cib.h"
 
@@ -75,13 +76,43 @@ count(int n)
     return n != 0 ? g_strdup_printf("%d", n) : NULL;
 }
 
+/* In a form that every release reads. */
+static char *
+rate(uint64_t bytes)
+{
+    bool in_mib = bytes % (1 << 20) == 0;
+
+    return bytes != 0 ? g_strdup_printf("%" G_GUINT64_FORMAT "%s",
+                                        in_mib ? bytes >> 20 : bytes,
+                                        in_mib ? "M" : "")
+                      : NULL;
+}
+
+/* The schedule lists resources, with commas between them. */
+static char *
+excluded(const cli_options *o)
+{
+    g_autofree char *typed = g_strjoinv(",", o->exclude);
+    g_auto(GStrv) vms = g_strsplit(typed, ",", -1);
+
+    for (char **vm = vms; *vm != NULL; vm++) {
+        g_autofree char *name = g_strstrip(*vm);
+
+        *vm = cli_canonical_name(&o->op, name);
+    }
+    return g_strjoinv(",", vms);
+}
+
 /* schedule remove has none of these options. */
 bool
 cli_schedule_set(const cli_options *o, cli_output *out, GError **error)
 {
     g_auto(GStrv) settings = NULL;
+    uint64_t bandwidth;
     bool changed;
 
+    if (!cli_bandwidth(o, &bandwidth, error))
+        return qm__fail_prefixed(error, "schedule set: ");
     put(&settings, "directory", cli_absolute(o->args[0]));
     put(&settings, "at", g_strdup(o->at));
     put(&settings, "days", g_strdup(o->days));
@@ -89,9 +120,8 @@ cli_schedule_set(const cli_options *o, cli_output *out, GError **error)
     put(&settings, "keep-daily", count(o->keep_daily));
     put(&settings, "keep-weekly", count(o->keep_weekly));
     put(&settings, "keep-monthly", count(o->keep_monthly));
-    put(&settings, "bandwidth", g_strdup(o->bandwidth));
-    put(&settings, "exclude",
-        o->exclude != NULL ? g_strjoinv(",", o->exclude) : NULL);
+    put(&settings, "bandwidth", rate(bandwidth));
+    put(&settings, "exclude", o->exclude != NULL ? excluded(o) : NULL);
     put(&settings, "rehearse", o->rehearse ? g_strdup("true") : NULL);
     put(&settings, "scratch", cli_absolute(o->scratch));
     if (!qm__op_schedule_set(&o->op, settings, o->dry_run, &changed, error))

@@ -18,6 +18,8 @@ bool cli_set(const cli_options *o, cli_output *out, GError **error);
 bool cli_show(const cli_options *o, cli_output *out, GError **error);
 bool cli_snapshot(const cli_options *o, cli_output *out, GError **error);
 bool cli_backup(const cli_options *o, cli_output *out, GError **error);
+/* --bandwidth in bytes per second; 0: not given. */
+bool cli_bandwidth(const cli_options *o, uint64_t *ret, GError **error);
 bool cli_restore(const cli_options *o, cli_output *out, GError **error);
 bool cli_restore_all(const cli_options *o, cli_output *out, GError **error);
 bool cli_schedule_set(const cli_options *o, cli_output *out, GError **error);

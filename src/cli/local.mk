@@ -56,6 +56,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/handover-print.h \
 	src/cli/moves.c \
 	src/cli/moves.h \
+	src/cli/names.c \
+	src/cli/names.h \
 	src/cli/options.c \
 	src/cli/options.h \
 	src/cli/print.c \

@@ -7,7 +7,9 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/parse.h"
 #include "base/strv.h"
+#include "base/timeouts.h"
 #include "config/param-value.h"
 #include "ops/check/preflight.h"
 #include "options.h"
@@ -174,39 +176,107 @@ cli_find_command(const cli_command *commands, size_t n_commands, char **argv,
                           argv[0]);
 }
 
+/* GLib would read "012" as octal, so a number goes to @number as text. */
 static void
-add_entry(GOptionGroup *group, const cli_option *option, cli_options *options)
+add_entry(GOptionGroup *group, const cli_option *option, cli_options *options,
+          char **number)
 {
-    const GOptionEntry entry[2] = {{.long_name = option->name,
-                                    .short_name = option->letter,
-                                    .arg = option->type,
-                                    .arg_data = (char *) options + option->at}};
+    bool is_number = option->type == G_OPTION_ARG_INT;
+    const GOptionEntry entry[2] = {
+        {.long_name = option->name,
+         .short_name = option->letter,
+         .arg = is_number ? G_OPTION_ARG_STRING : option->type,
+         .arg_data =
+             is_number ? number : G_STRUCT_MEMBER_P(options, option->at)}};
 
     g_option_group_add_entries(group, entry);
 }
 
+/* @numbers gets an element for each option. */
 static GOptionGroup *
-build_group(const cli_command *command, cli_options *options)
+build_group(const cli_command *command, cli_options *options,
+            GPtrArray *numbers)
 {
     GOptionGroup *group = g_option_group_new("", "", "", NULL, NULL);
 
-    for (const cli_option *o = command->options; o->name != NULL; o++)
-        add_entry(group, o, options);
-    add_entry(group, &help_option, options);
+    while (command->options[numbers->len].name != NULL)
+        g_ptr_array_add(numbers, NULL);
+    for (guint i = 0; i < numbers->len; i++)
+        add_entry(group, &command->options[i], options,
+                  (char **) &numbers->pdata[i]);
+    add_entry(group, &help_option, options, NULL);
     return group;
 }
 
-/* For an option that takes the values of a resource parameter. */
 static bool
-is_valid(const char *parameter, const char *value)
+parse_number(const cli_option *option, const char *text, int *ret,
+             GError **error)
 {
-    return value == NULL || qm__parameter_parse(qm__parameter_find(parameter),
-                                                value, NULL, NULL);
+    int64_t n;
+
+    if (strcmp(option->arg, "SECONDS") != 0) {
+        if (!qm__parse_number(text, 0, G_MAXINT, &n))
+            return qm__fail_usage(
+                error, "--%s takes a whole number from 0, not \"%s\"",
+                option->name, text);
+        *ret = (int) n;
+        return true;
+    }
+    if (!qm__parse_time(text, QM_S, &n) || n == 0 || n > MAX_TIMEOUT * QM_S)
+        return qm__fail_usage(
+            error,
+            "--%s takes 1 to %d seconds, or a time such as 5min, not \"%s\"",
+            option->name, MAX_TIMEOUT, text);
+    *ret = (int) ((n + QM_S - 1) / QM_S);
+    return true;
+}
+
+/* For an option that takes the values of a resource parameter.  Gives @value
+ * its plain spelling. */
+static bool
+parse_choice(const char *parameter, char **value)
+{
+    char *plain;
+
+    if (*value == NULL)
+        return true;
+    if (!qm__parameter_parse(qm__parameter_find(parameter), *value, &plain,
+                             NULL))
+        return false;
+    g_free(*value);
+    *value = plain;
+    return true;
 }
 
 static bool
-check_values(const cli_command *command, const cli_options *options,
-             GError **error)
+parse_values(cli_options *o, const GPtrArray *numbers, GError **error)
+{
+    int64_t priority;
+
+    for (guint i = 0; i < numbers->len; i++)
+        if (numbers->pdata[i] != NULL &&
+            !parse_number(&o->table[i], numbers->pdata[i],
+                          G_STRUCT_MEMBER_P(o, o->table[i].at), error))
+            return false;
+    /* It is a text, because an empty one removes the setting. */
+    if (o->priority != NULL &&
+        qm__parse_number(o->priority, G_MININT, G_MAXINT, &priority)) {
+        g_free(o->priority);
+        o->priority = g_strdup_printf("%d", (int) priority);
+    }
+    if (!parse_choice("stop_action", &o->stop_action))
+        return qm__fail_usage(error,
+                              "--stop-action takes save, shutdown or poweroff");
+    if (!parse_choice("health_check", &o->health_check))
+        return qm__fail_usage(error,
+                              "--health-check takes report, restart or off");
+    return parse_choice("mode", &o->mode) ||
+           qm__fail_usage(error, "--mode takes quick, live, direct or auto");
+}
+
+static bool
+check_values(const cli_command *command, cli_options *options,
+             const GPtrArray *numbers, GError **error)
 {
     unsigned n = g_strv_length(options->args);
     g_auto(GStrv) names = g_strsplit(command->args, " ", -1);
@@ -220,23 +290,8 @@ check_values(const cli_command *command, const cli_options *options,
     if (n > command->max_args)
         return qm__fail_usage(error, "%s: one argument too many: %s",
                               command->name, options->args[command->max_args]);
-    if (options->op.timeout < 1 || options->op.timeout > MAX_TIMEOUT ||
-        options->op.move_timeout == 0 || options->op.move_timeout < NOT_SET ||
-        options->op.move_timeout > MAX_TIMEOUT)
-        return qm__fail_usage(error, "%s: --timeout takes 1 to %d seconds",
-                              command->name, MAX_TIMEOUT);
-    if (!is_valid("stop_action", options->stop_action))
-        return qm__fail_usage(
-            error, "%s: --stop-action takes save, shutdown or poweroff",
-            command->name);
-    if (!is_valid("mode", options->mode))
-        return qm__fail_usage(error,
-                              "%s: --mode takes quick, live, direct or auto",
-                              command->name);
-    if (options->limit < 0)
-        return qm__fail_usage(error, "%s: --limit takes a number from 0",
-                              command->name);
-    return true;
+    return parse_values(options, numbers, error) ||
+           qm__fail_prefixed(error, "%s: ", command->name);
 }
 
 bool
@@ -244,6 +299,7 @@ cli_parse_options(const cli_command *command, char **argv,
                   cli_options **ret_options, GError **error)
 {
     g_autoptr(cli_options) options = g_new0(cli_options, 1);
+    g_autoptr(GPtrArray) numbers = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GOptionContext) context = g_option_context_new(NULL);
     g_autoptr(GError) e = NULL;
     g_auto(GStrv) rest = NULL;
@@ -253,7 +309,8 @@ cli_parse_options(const cli_command *command, char **argv,
     options->op.timeout = CLI_DEFAULT_TIMEOUT;
     options->op.move_timeout = NOT_SET;
     g_option_context_set_help_enabled(context, FALSE);
-    g_option_context_set_main_group(context, build_group(command, options));
+    g_option_context_set_main_group(context,
+                                    build_group(command, options, numbers));
     /* GLib takes the first argument for the program's name. */
     qm__strv_append(&rest, "quickmig");
     for (; *argv != NULL; argv++)
@@ -263,7 +320,7 @@ cli_parse_options(const cli_command *command, char **argv,
                               command->name, e->message, command->name);
     /* GLib leaves a separating "--" in place when something follows it. */
     options->args = g_strdupv(rest + (g_strcmp0(rest[1], "--") == 0 ? 2 : 1));
-    if (!check_values(command, options, error))
+    if (!check_values(command, options, numbers, error))
         return false;
     *ret_options = g_steal_pointer(&options);
     return true;

@@ -104,9 +104,9 @@ static const struct {
     {"import", stays_outside_cluster},
 };
 
-static bool
-check_privileges(const cli_command *command, const cli_options *o,
-                 GError **error)
+bool
+cli_check_privileges(const cli_command *command, const cli_options *o,
+                     GError **error)
 {
     if (geteuid() == 0 || has_run_dir())
         return true;
@@ -125,8 +125,6 @@ cli_run_handler(const cli_command *command, const cli_options *o,
 {
     g_autoptr(GError) why = NULL;
 
-    if (!check_privileges(command, o, error))
-        return false;
     if (command->handler(o, out, &why))
         return true;
     g_set_error(error, why->domain, why->code, "%s%s", why->message,

@@ -8,7 +8,10 @@
  */
 #include "options.h"
 
-/* Runs the command.  AUTH: this user needs root for it. */
+/* AUTH: this user needs root for it. */
+bool cli_check_privileges(const cli_command *command, const cli_options *o,
+                          GError **error);
+/* Runs the command.  Its error says so if root might not have got it. */
 bool cli_run_handler(const cli_command *command, const cli_options *o,
                      cli_output *out, GError **error);
 

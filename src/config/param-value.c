@@ -8,81 +8,45 @@
 #include <uuid/uuid.h>
 #include <quickmig/names.h>
 #include "base/fail.h"
+#include "base/parse.h"
 #include "domain/edit/netmap.h"
 #include "param-value.h"
 
-#define DIGITS     "0123456789"
-#define MAX_DIGITS 10 /* so that no product overflows */
+/* --- values -------------------------------------------------------------- */
 
-/* --- numbers ------------------------------------------------------------- */
-
-/* Pacemaker's units of time, in ms.  0: @unit is none of them. */
-static uint64_t
-length_of(const char *unit)
-{
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } units[] = {{"ms", 1},    {"msec", 1},    {"s", 1000},    {"sec", 1000},
-                 {"m", 60000}, {"min", 60000}, {"h", 3600000}, {"hr", 3600000}};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(units); i++)
-        if (g_ascii_strcasecmp(unit, units[i].name) == 0)
-            return units[i].ms;
-    return 0;
-}
-
-/* "1.5s" in multiples of @step ms.  It is rounded up, because 0 may mean
- * "no limit". */
+/* A time is rounded up, because 0 may mean "no limit". */
 static bool
-parse_time(const char *text, uint64_t step, guint64 *ret)
+parse_number(const char *text, qm_unit unit, int64_t *ret)
 {
-    size_t whole = strspn(text, DIGITS);
-    size_t decimals = text[whole] == '.' ? strspn(text + whole + 1, DIGITS) : 0;
-    const char *end = text + whole + (decimals > 0 ? decimals + 1 : 0);
-    uint64_t unit = length_of(end + (*end == ' ')), number = 0;
+    int64_t step = unit == QM_UNIT_MS ? 1000 : G_USEC_PER_SEC, us;
+    g_autofree char *digits = g_strchomp(g_strdup(text));
 
-    if (whole == 0 || whole + decimals > MAX_DIGITS || unit == 0)
+    if (unit == QM_UNIT_PERCENT && g_str_has_suffix(digits, "%"))
+        digits[strlen(digits) - 1] = '\0';
+    if (unit != QM_UNIT_MS && unit != QM_UNIT_SECONDS)
+        return qm__parse_number(digits, 0, G_MAXUINT, ret);
+    if (!qm__parse_time(text, step, &us))
         return false;
-    for (; text < end; text++)
-        if (*text != '.')
-            number = number * 10 + (uint64_t) (*text - '0');
-    for (size_t i = 0; i < decimals; i++)
-        step *= 10;
-    *ret = (number * unit + step - 1) / step;
+    *ret = us / step + (us % step != 0);
     return true;
 }
-
-static bool
-parse_number(const char *text, qm_unit unit, guint64 *ret)
-{
-    bool percent = unit == QM_UNIT_PERCENT && g_str_has_suffix(text, "%");
-    g_autofree char *digits = g_strndup(text, strlen(text) - percent);
-
-    if (g_ascii_string_to_unsigned(digits, 10, 0, G_MAXUINT, ret, NULL))
-        return true;
-    return (unit == QM_UNIT_MS && parse_time(text, 1, ret)) ||
-           (unit == QM_UNIT_SECONDS && parse_time(text, 1000, ret));
-}
-
-/* --- values -------------------------------------------------------------- */
 
 int
 qm__parameter_choice(const qm_parameter *p, const char *value)
 {
-    g_auto(GStrv) choices = g_strsplit(p->choices, " ", -1);
+    bool flag;
 
-    for (int i = 0; choices[i] != NULL; i++)
-        if (g_strcmp0(choices[i], value) == 0)
-            return i;
-    return -1;
+    if (value != NULL && strcmp(p->choices, "false true") == 0)
+        return qm__parse_bool(value, &flag) ? flag : -1;
+    return value != NULL ? qm__parse_choice(value, p->choices) : -1;
 }
 
 /* NULL: @value is invalid. */
 static char *
 plain_value(const qm_parameter *p, const char *value)
 {
-    guint64 n;
+    g_auto(GStrv) choices = NULL;
+    int64_t n;
 
     if (p->kind == QM_PARAM_NUMBER)
         return parse_number(value, p->unit, &n) && n >= p->min && n <= p->max
@@ -90,7 +54,9 @@ plain_value(const qm_parameter *p, const char *value)
                    : NULL;
     if (p->choices == NULL)
         return p->check != NULL || value[0] != '\0' ? g_strdup(value) : NULL;
-    return qm__parameter_choice(p, value) >= 0 ? g_strdup(value) : NULL;
+    choices = g_strsplit(p->choices, " ", -1);
+    n = qm__parameter_choice(p, value);
+    return n >= 0 ? g_strdup(choices[n]) : NULL;
 }
 
 static char *
@@ -158,8 +124,9 @@ qm__parameter_suits(const char *name, const char *value, qm_release release)
     if (p == NULL || p->since > release)
         return release != QM_RELEASE_EARLY;
     return qm__parameter_parse(p, value, &plain, NULL) &&
-           (p->kind != QM_PARAM_NUMBER ||
-            value[strspn(value, DIGITS)] == '\0') &&
+           (p->kind == QM_PARAM_NUMBER
+                ? value[strspn(value, "0123456789")] == '\0'
+                : strcmp(value, plain) == 0) &&
            first_release(name, plain) <= release;
 }
 

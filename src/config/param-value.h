@@ -8,8 +8,8 @@
  */
 #include "param-table.h"
 
-/* @ret_plain (may be NULL): @value without a unit, which is how earlier
- * releases need it.  The caller frees. */
+/* @ret_plain (may be NULL): @value in its one spelling and without a unit,
+ * which is how earlier releases need it.  The caller frees. */
 bool qm__parameter_parse(const qm_parameter *p, const char *value,
                          char **ret_plain, GError **error);
 /* The index of @value in @p's choices; -1: it is NULL, or none of them. */

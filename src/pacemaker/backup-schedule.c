@@ -4,9 +4,9 @@
 #include "backup-schedule.h"
 #include <string.h>
 #include "base/fail.h"
+#include "base/parse.h"
 #include "base/strv.h"
 #include "base/timeouts.h"
-#include "base/units.h"
 
 #define SET         "quickmig-backup"
 #define HOUR        (3600 * QM_S)
@@ -72,8 +72,8 @@ parse_days(const char *text, void *to)
 static bool
 parse_count(const char *text, void *to)
 {
-    guint64 count = 0;
-    bool ok = g_ascii_string_to_unsigned(text, 10, 0, G_MAXINT, &count, NULL);
+    int64_t count = 0;
+    bool ok = qm__parse_number(text, 0, G_MAXINT, &count);
 
     *(unsigned *) to = (unsigned) count;
     return ok;
@@ -82,7 +82,7 @@ parse_count(const char *text, void *to)
 static bool
 parse_bandwidth(const char *text, void *to)
 {
-    return qm__bytes_parse(text, to) && *(uint64_t *) to >= QM_BANDWIDTH_MIN;
+    return qm__parse_rate(text, to) && *(uint64_t *) to >= QM_BANDWIDTH_MIN;
 }
 
 static bool
@@ -104,7 +104,7 @@ parse_list(const char *text, void *to)
 static bool
 parse_moment(const char *text, void *to)
 {
-    return g_ascii_string_to_signed(text, 10, 0, INT64_MAX, to, NULL);
+    return qm__parse_number(text, 0, INT64_MAX, to);
 }
 
 #define AT(member) offsetof(qm_backup_schedule, member)

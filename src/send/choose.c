@@ -4,6 +4,7 @@
  * Which host, and what it will cost.
  */
 #include "config.h"
+#include "base/parse.h"
 #include <inttypes.h>
 #include <string.h>
 #include "base/fail.h"
@@ -140,7 +141,7 @@ read_uris(const qm_send_request *request, GError **error)
                           "or list URIs in " HOSTS ", one per line");
         return NULL;
     }
-    lines = g_strsplit(text, "\n", -1);
+    lines = g_strsplit(qm__skip_bom(text), "\n", -1);
     for (size_t i = 0; lines[i] != NULL; i++) {
         g_strstrip(lines[i]);
         if (lines[i][0] != '\0' && lines[i][0] != '#')

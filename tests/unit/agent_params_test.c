@@ -175,21 +175,11 @@ test_unknown(void **state)
 static void
 test_malformed(void **state)
 {
-    static const char *const bad_choices[] = {"",     "sav",           "savee",
-                                              "SAVE", "save shutdown", " save"};
-    static const char *const bad_numbers[] = {"",
-                                              "x",
-                                              "-1",
-                                              "+1",
-                                              "1.5",
-                                              "2 ",
-                                              " 2",
-                                              "0x2",
-                                              "2s",
-                                              "0",
-                                              "101",
-                                              "4294967297",
-                                              "99999999999999999999"};
+    static const char *const bad_choices[] = {"", "sav", "savee",
+                                              "save shutdown"};
+    static const char *const bad_numbers[] = {
+        "",   "x", "-1",  "1.5",        "0x2",
+        "2s", "0", "101", "4294967297", "99999999999999999999"};
 
     for (size_t i = 0; i < G_N_ELEMENTS(bad_choices); i++) {
         g_autofree char *v =
@@ -279,6 +269,19 @@ test_units(void **state)
         {"shutdown_timeout", "1.5m", "90"},
         {"shutdown_timeout", "1ms", "1"},
         {"max_throttle", "80%", "80"},
+        {"max_throttle", " 080 % ", "80"},
+        {"shutdown_timeout", "2 minutes", "120"},
+        {"restore_attempts", "+010", "10"},
+        {"stop_action", " Shutdown", "shutdown"},
+        {"protect_networks", "yes", "true"},
+        {"allow_unfenced", "Off", "false"},
+        {"reserve_disks", "1", "true"},
+        {"migration_tls", "N", "false"},
+        {"protect_networks", "maybe"},
+        {"protect_networks", "2"},
+        {"stop_action", "yes"},
+        {"disk_protocol", "vhost-user", "vhost-user"},
+        {"disk_protocol", "yes"},
         {"downtime_limit", "61s"},
         {"downtime_limit", "1G"},
         {"downtime_limit", "1.5"},
@@ -368,6 +371,9 @@ test_earlier_releases(void **state)
         {"downtime_limit", "500", QM_RELEASE_EARLY},
         {"downtime_limit", "500ms", QM_RELEASE_LENIENT},
         {"compress", "zstd", QM_RELEASE_LENIENT},
+        {"compress", "LZ4", QM_RELEASE_LENIENT},
+        {"allow_unfenced", "true", QM_RELEASE_EARLY},
+        {"allow_unfenced", "yes", QM_RELEASE_LENIENT},
         {"bogus", "1", QM_RELEASE_0_1},
         {"max_throttle", "50", QM_RELEASE_0_1},
         {"shutdown_timeout", "0", QM_RELEASE_0_1},

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "src/cli/options.h"
+#include "src/cli/cli.h"
 
 static bool
 handle(const cli_options *o, cli_output *out, GError **error)
@@ -243,6 +243,65 @@ refuses_bad_options(void **state)
     }
 }
 
+/* Parses @value for @option of the real @command.  NULL: it is rejected. */
+static cli_options *
+parse_value(const cli_command *command, const cli_option *option,
+            const char *value)
+{
+    g_autofree char *word = g_strdup_printf("--%s=%s", option->name, value);
+    char *argv[] = {word, (char *) "a", (char *) "b", NULL};
+    cli_options *o = NULL;
+
+    argv[1 + command->min_args] = NULL;
+    return cli_parse_options(command, argv, &o, NULL) ? o : NULL;
+}
+
+static void
+check_number(const cli_command *command, const cli_option *option)
+{
+    static const struct {
+        const char *text;
+        int number, seconds; /* 0: rejected */
+    } rows[] = {{"012", 12, 12}, {"09", 9, 9},        {" 12 ", 12, 12},
+                {"12s", 0, 12},  {"2 min", 0, 120},   {"0x10", 0, 0},
+                {"-1", 0, 0},    {"1.5", 0, 0},       {"", 0, 0},
+                {"1,000", 0, 0}, {"4294967308", 0, 0}};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autoptr(cli_options) o = parse_value(command, option, rows[i].text);
+        int wanted = strcmp(option->name, "timeout") == 0 ? rows[i].seconds
+                                                          : rows[i].number;
+
+        if ((o != NULL) != (wanted != 0) ||
+            (o != NULL && G_STRUCT_MEMBER(int, o, option->at) != wanted))
+            fail_msg("%s --%s '%s'", command->name, option->name, rows[i].text);
+    }
+}
+
+static void
+every_number_is_decimal(void **state)
+{
+    unsigned checked = 0;
+
+    for (const cli_command *c = cli_commands; c < cli_commands + cli_n_commands;
+         c++)
+        for (const cli_option *o = c->options; o->name != NULL; o++)
+            if (o->type == G_OPTION_ARG_INT) {
+                check_number(c, o);
+                checked++;
+            }
+    assert_true(checked > 50);
+}
+
+static void
+a_choice_gets_its_plain_spelling(void **state)
+{
+    g_autoptr(cli_options) o = NULL;
+
+    assert_true(parse(3, "vm n2 --mode Live", &o, NULL));
+    assert_string_equal(o->mode, "live");
+}
+
 static void
 help_needs_no_arguments(void **state)
 {
@@ -293,6 +352,8 @@ main(void)
         cmocka_unit_test(options_of_a_move),
         cmocka_unit_test(options_of_jobs),
         cmocka_unit_test(refuses_bad_options),
+        cmocka_unit_test(every_number_is_decimal),
+        cmocka_unit_test(a_choice_gets_its_plain_spelling),
         cmocka_unit_test(help_needs_no_arguments),
         cmocka_unit_test(help_lists_what_the_command_takes),
         cmocka_unit_test(help_lists_every_command),

@@ -258,6 +258,10 @@ since(void **state)
     assert_int_equal(us, AT(0));
     CHECK_OK(cli_parse_since("1970-01-02", 0, &us, &err));
     assert_int_equal(us, 86400 * QM_S);
+    CHECK_OK(cli_parse_since("1.5 Hours", AT(5400), &us, &err));
+    assert_int_equal(us, AT(0));
+    assert_false(cli_parse_since("1M", 0, &us, NULL));
+    assert_false(cli_parse_since("5", 0, &us, NULL));
     assert_false(cli_parse_since("99999999999999999999d", 0, &us, NULL));
 }
 

@@ -30,6 +30,10 @@ TESTS += tests/unit/cli_options_test
 tests_unit_cli_options_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)
 tests_unit_cli_options_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/parse_values_test
+TESTS += tests/unit/parse_values_test
+tests_unit_parse_values_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/cli_output_test
 TESTS += tests/unit/cli_output_test
 tests_unit_cli_output_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)

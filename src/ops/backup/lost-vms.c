@@ -177,9 +177,36 @@ find_state(const qm_op_context *ctx, const qm_cib *cib,
     return true;
 }
 
+/* "OLD=NEW" for each node that @settings names, with the cluster's spelling.
+ * Case does not matter in node names. */
+static GStrv
+map_nodes(GStrv map, const qm_cib *cib, const char *settings)
+{
+    g_auto(GStrv) names = qm__xml_query_all(settings, QM_SETTINGS_NODES);
+    GStrv pairs = NULL;
+
+    for (char **old = names; *old != NULL; old++) {
+        g_autofree char *prefix = g_strconcat(*old, "=", NULL), *pair = NULL;
+        const char *new = *old;
+        char **m = map;
+
+        while (m != NULL && *m != NULL &&
+               g_ascii_strncasecmp(*m, prefix, strlen(prefix)) != 0)
+            m++;
+        if (m != NULL && *m != NULL)
+            new = *m + strlen(prefix);
+        if (qm__cib_node(cib, new) != NULL)
+            new = qm__cib_node(cib, new)->name;
+        pair = g_strconcat(prefix, new, NULL);
+        qm__strv_append(&pairs, pair);
+    }
+    return pairs;
+}
+
 /* A resource that came from VirtualDomain was not named after its VM. */
 static void
-rename_settings(const qm_restore_all_request *request, const GPtrArray *vms)
+rename_settings(const qm_restore_all_request *request, const qm_cib *cib,
+                const GPtrArray *vms)
 {
     g_auto(GStrv) ids = NULL;
 
@@ -193,10 +220,11 @@ rename_settings(const qm_restore_all_request *request, const GPtrArray *vms)
     }
     QM_EACH_IN (qm_lost_vm, vm, vms) {
         g_autofree char *old = g_steal_pointer(&vm->settings);
+        g_auto(GStrv) nodes = map_nodes(request->nodes, cib, old);
 
         if (old != NULL) /* it has been parsed before */
             (void) qm__settings_rename(
-                old, &(qm_renames){request->nodes, request->networks, ids},
+                old, &(qm_renames){nodes, request->networks, ids},
                 &vm->settings, NULL);
     }
 }
@@ -240,7 +268,7 @@ qm__lost_vms_find(qm_session *s, const qm_restore_all_request *request,
     QM_EACH_IN (qm_lost_vm, vm, vms)
         if (vm->error == NULL)
             (void) find_state(s->ctx, cib, present, vm, &vm->error);
-    rename_settings(request, vms);
+    rename_settings(request, cib, vms);
     g_ptr_array_sort(vms, by_priority);
     *ret = g_steal_pointer(&vms);
     return true;

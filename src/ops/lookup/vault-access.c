@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "base/boot.h"
 #include "base/fd.h"
+#include "base/parse.h"
 #include "base/url.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"
@@ -163,6 +164,7 @@ secret_from_file(const qm_op_context *ctx, const char *path, char **ret,
 {
     char text[SECRET_MAX + 2] = {0};
     ssize_t length = read_file(ctx, path, text, sizeof text - 1);
+    char *cr;
     bool ok;
 
     if (length < 0)
@@ -170,10 +172,12 @@ secret_from_file(const qm_op_context *ctx, const char *path, char **ret,
                         "cannot read the CHAP secret: %s: %s", path,
                         g_strerror(errno));
     g_strchomp(text);
-    ok = text[0] != '\0' && length <= SECRET_MAX &&
+    ok = *qm__skip_bom(text) != '\0' && length <= SECRET_MAX &&
          strlen(text) + 2 >= (size_t) length;
+    if ((cr = strstr(text, "\r\n")) != NULL)
+        memmove(cr, cr + 1, strlen(cr));
     if (ok)
-        *ret = g_strdup(text);
+        *ret = g_strdup(qm__skip_bom(text));
     else
         g_set_error(
             error, QM_ERROR, QM_ERROR_INVALID,

@@ -242,11 +242,26 @@ choose_by_name(const GPtrArray *looks, const char *name, qm_vm_report **ret,
     return true;
 }
 
+/* libvirt and Pacemaker tell "web" from "Web", so this is only a hint. */
+static const char *
+find_other_case(const GPtrArray *looks, const char *name)
+{
+    QM_EACH_IN (const qm_vm_report, look, looks) {
+        if (g_ascii_strcasecmp(look->target->resource, name) == 0)
+            return look->target->resource;
+        if (look->error == NULL &&
+            g_ascii_strcasecmp(look->info.name, name) == 0)
+            return look->info.name;
+    }
+    return NULL;
+}
+
 static bool
 find_by_vm_name(const qm_op_context *ctx, GPtrArray *looks, const char *name,
                 qm_vm_ref **ret, GError **error)
 {
     const qm_vm_report *unread;
+    const char *similar;
     qm_vm_report *found;
 
     qm__vm_reports_read(ctx, looks);
@@ -256,7 +271,13 @@ find_by_vm_name(const qm_op_context *ctx, GPtrArray *looks, const char *name,
         *ret = g_steal_pointer(&found->target);
         return true;
     }
-    if (unread != NULL)
+    similar = find_other_case(looks, name);
+    if (similar != NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                    "no quickmig resource and no VM is called %s; did you mean "
+                    "%s? VM names are case-sensitive",
+                    name, similar);
+    else if (unread != NULL)
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "no quickmig resource is called %s, nor any VM whose vault "
                     "can be read; that of resource %s cannot: %s",

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/parse.h"
 #include "cib-model.h"
 
 #define OP_TIMEOUT 20000 /* ms: Pacemaker's own default */
@@ -232,14 +233,9 @@ qm__cib_score(const char *text)
 bool
 qm__cib_bool(const char *text, bool otherwise)
 {
-    static const char *const yes[] = {"true", "yes", "on", "y", "1"};
+    bool value;
 
-    if (text == NULL)
-        return otherwise;
-    for (size_t i = 0; i < G_N_ELEMENTS(yes); i++)
-        if (g_ascii_strcasecmp(text, yes[i]) == 0)
-            return true;
-    return false;
+    return text != NULL ? qm__parse_bool(text, &value) && value : otherwise;
 }
 
 bool
