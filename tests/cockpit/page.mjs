@@ -451,6 +451,7 @@ const steps = {
         await picture(page, "incident");
         await button(page, "Timeline").click();
         await page.getByRole("img", { name: `${vm} went down` }).waitFor();
+        await page.getByRole("list", { name: "Legend" }).getByText("Outage", { exact: true }).waitFor();
         await page.getByText("has been failed over").waitFor();
         await check(page, "events");
         await picture(page, "events", 800);

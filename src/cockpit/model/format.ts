@@ -49,6 +49,8 @@ export function ago(us: number, nowUs: number): string {
     return _("just now");
 }
 
+/** With the 24-hour clock in every language, like the times within quickmig's texts. */
 export function moment(us: number): string {
-    return new Date(us / 1000).toLocaleString(language(), { dateStyle: "short", timeStyle: "medium" });
+    return new Date(us / 1000).toLocaleString(language(),
+        { dateStyle: "short", timeStyle: "medium", hourCycle: "h23" });
 }

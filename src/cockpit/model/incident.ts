@@ -32,15 +32,32 @@ export interface Lane {
     subject: string;
     /** left and width in percent */
     bars: { span: Span; left: number; width: number; lastedUs: number }[];
+    /** all of its outages together, without warnings; null: it had none */
+    outageUs: number | null;
 }
 
 const NARROWEST = 0.5; /* percent */
+
+/* A VM can stall and then go down, so its outages may overlap. */
+function outageOf(bars: Lane["bars"]): number | null {
+    const outages = bars.filter(bar => bar.span.severity === "error")
+        .toSorted((a, b) => a.span.began_us - b.span.began_us);
+    let total = 0, counted = -Infinity;
+
+    for (const { span, lastedUs } of outages) {
+        const end = span.began_us + lastedUs;
+
+        total += Math.max(end - Math.max(span.began_us, counted), 0);
+        counted = Math.max(counted, end);
+    }
+    return outages.length > 0 ? total : null;
+}
 
 /** A lane for each node, then for each VM. */
 export function timelineOf(incident: Incident, nowUs: number): Lane[] {
     const until = incident.ended_us ?? Math.max(nowUs, ...incident.problems.map(p => p.ended_us ?? p.began_us));
     const percent = (us: number) => 100 * us / Math.max(until - incident.began_us, 1);
-    const lanes = new Map<string, Lane>();
+    const lanes = new Map<string, Omit<Lane, "outageUs">>();
 
     for (const span of incident.problems.toSorted((a, b) => Number(a.vm !== null) - Number(b.vm !== null))) {
         const key = `${span.vm === null ? "node" : "vm"} ${span.subject}`;
@@ -54,7 +71,7 @@ export function timelineOf(incident: Incident, nowUs: number): Lane[] {
         });
         lanes.set(key, lane);
     }
-    return [...lanes.values()];
+    return [...lanes.values()].map(lane => ({ ...lane, outageUs: outageOf(lane.bars) }));
 }
 
 /** How long the resource's last outage has lasted, if that is after @afterUs. */

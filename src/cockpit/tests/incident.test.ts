@@ -2,6 +2,7 @@
 // Copyright (C) 2026 the quickmig authors
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { moment } from "../model/format.ts";
 import { lastOutage, timelineOf } from "../model/incident.ts";
 import type { Incident, Span } from "../model/incident.ts";
 
@@ -17,6 +18,22 @@ const incident: Incident = {
 test("nodes come first, and an open problem lasts until now", () => {
     assert.deepEqual(timelineOf(incident, 200).map(lane => [lane.subject, lane.bars[0]?.width]),
         [["n2", 100], ["web", 24]]);
+});
+
+test("a lane's duration is that of its outages", () => {
+    const warning = (vm: string): Span => ({ ...span(vm, vm, 100, 111), severity: "warning" });
+    const problems = [
+        warning("db"), warning("web"), span("web", "web", 150, 170), span("web", "web", 120, 130),
+        span("web", "web", 155, 160), span("web", "web", 165, 175),
+    ];
+
+    assert.deepEqual(timelineOf({ ...incident, problems }, 200).map(lane => [lane.subject, lane.outageUs]),
+        [["db", null], ["web", 35]]);
+});
+
+test("a banner's time has the 24-hour clock of its text", () => {
+    assert.match(moment(new Date(2027, 0, 1, 20, 6, 43).getTime() * 1000), / 20:06:43$/);
+    assert.match(moment(new Date(2027, 0, 1, 0, 6, 43).getTime() * 1000), / 00:06:43$/);
 });
 
 test("an outage is the last downtime until the next migration", () => {

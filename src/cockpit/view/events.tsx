@@ -43,23 +43,45 @@ export function IncidentBanners() {
             </>} />);
 }
 
+const SEVERITIES = [
+    { severity: "error", label: () => _("Outage") },
+    { severity: "warning", label: () => _("Warning, no outage") },
+] as const;
+
+function heightOf(severity: string): string {
+    return severity === "error" ? "100%" : "40%";
+}
+
+function Legend({ incident }: { incident: Incident }) {
+    return (
+        <ul className="qm-legend qm-quiet" aria-label={_("Legend")}>
+            {SEVERITIES.filter(({ severity }) => incident.problems.some(p => p.severity === severity))
+                .map(({ severity, label }) => <li key={severity}>
+                    <svg aria-hidden><rect className={`qm-${severity}`} width="100%" height={heightOf(severity)} /></svg>
+                    {label()}
+                </li>)}
+        </ul>
+    );
+}
+
 function Timeline({ incident, now }: { incident: Incident; now: number }) {
     return (
         <div className="qm-timeline" role="group" aria-label={_("Timeline")}>
-            {timelineOf(incident, now).map(({ subject, bars }) => <div key={bars[0]?.span.id}>
+            {timelineOf(incident, now).map(({ subject, bars, outageUs }) => <div key={bars[0]?.span.id}>
                 <span>{subject === "" ? _("Quorum") : subject}</span>
                 <svg role="img" aria-label={bars.map(bar => bar.span.text).join("; ")}>
                     {bars.map(({ span, left, width, lastedUs }) =>
                         <rect key={span.id} className={`qm-${span.severity}`} x={`${String(left)}%`}
-                                width={`${String(width)}%`} height={span.severity === "error" ? "100%" : "40%"}>
+                                width={`${String(width)}%`} height={heightOf(span.severity)}>
                             <title>{`${moment(span.began_us)}, ${duration(lastedUs)}: ${span.text}`}</title>
                         </rect>)}
                 </svg>
-                <span className="qm-quiet">{duration(bars[0]?.lastedUs ?? 0)}</span>
+                <span className="qm-quiet">{outageUs === null ? _("No outage") : duration(outageUs)}</span>
             </div>)}
             <p className="qm-quiet">
                 <span>{moment(incident.began_us)}</span><span>{moment(incident.ended_us ?? now)}</span>
             </p>
+            <Legend incident={incident} />
         </div>
     );
 }
