@@ -48,6 +48,7 @@ print(const qm_restore_all_result *r, cli_output *out)
                                line == r->missing ? "Missing:\n" : "", *line,
                                line[1] == NULL ? "\n" : "");
     cli_json_list(out->json, "missing", r->missing);
+    cli_json_bool(out->json, "backups_scheduled", r->scheduled);
     cli_json_array(out->json, "vms");
     QM_EACH_IN (const qm_lost_vm, vm, r->vms)
         print_vm(vm, t, out->json);
@@ -100,5 +101,9 @@ cli_restore_all(const cli_options *o, cli_output *out, GError **error)
         g_string_append(out->text,
                         "No VM was started. Once the old cluster is certainly "
                         "off, repeat the command with --start.\n");
+    if (r.vms != NULL && !r.scheduled)
+        g_string_append(out->text,
+                        "This cluster has no backup schedule, and a restore "
+                        "brings none back: run quickmig schedule set DIR.\n");
     return ok;
 }

@@ -9,12 +9,25 @@
 #define KEY(member) QM_KEY(#member, qm_data_note, member, .sparse = true)
 
 static const qm_key keys[] = {
-    KEY(holder),       KEY(held_in),      KEY(claim),
-    KEY(job),          KEY(job_pid),      KEY(job_in),
-    KEY(rewriting),    KEY(paused),       KEY(deleting),
-    KEY(journal),      KEY(bases),        KEY(tops),
-    KEY(kept),         KEY(backup_us),    KEY(backup_dir),
-    KEY(backup_error), KEY(destinations), {0},
+    KEY(holder),
+    KEY(held_in),
+    KEY(claim),
+    KEY(job),
+    KEY(job_pid),
+    KEY(job_in),
+    KEY(rewriting),
+    KEY(paused),
+    KEY(deleting),
+    KEY(journal),
+    KEY(bases),
+    KEY(tops),
+    KEY(kept),
+    KEY(backup_us),
+    KEY(backup_dir),
+    KEY(backup_error),
+    KEY(destinations),
+    KEY(recovered),
+    {0},
 };
 
 void

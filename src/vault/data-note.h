@@ -35,6 +35,7 @@ typedef struct {
 
     int64_t backup_us;  /* start of the last good backup, since 1970; 0: none */
     char *backup_dir;   /* its directory */
+    bool recovered;     /* the VM was recreated from that backup */
     char *backup_error; /* why a later one has failed */
     GStrv destinations; /* see ops/backup/backup-destination.c */
 } qm_data_note;

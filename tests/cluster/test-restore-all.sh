@@ -115,6 +115,18 @@ check_settings() {
     done
 }
 
+check_schedule() {
+    refuses 0 'has no backup schedule' restore_all "${MAPS[@]}"
+    on n1 quickmig status vm1 --json | jq -e ".vms[0].backup.directory == \"$SAFE/backup\"" ||
+        die "vm1 has no last backup, so it never becomes overdue"
+    prints 'vm1: .*none is scheduled' on n1 quickmig doctor || die "doctor is silent"
+    on n1 quickmig backup vm2 "$SAFE/backup"
+    is_false prints 'vm2: .*none is scheduled' on n1 quickmig doctor || die "vm2 is still reported"
+    on n1 quickmig schedule set "$SAFE/backup" --at "$(date -d '-1 hour' +%H:%M)"
+    is_false prints 'none is scheduled' on n1 quickmig doctor || die "doctor ignores the schedule"
+    omits 'no backup schedule' restore_all "${MAPS[@]}" || die "restore ignores the schedule"
+}
+
 check_start() {
     refuses 0 'vm1 +present .* n1' restore_all "${MAPS[@]}" --start
     [[ $(vm_record vm2 state) == OFF ]] || die "vm2 was off, and is started"
@@ -126,11 +138,11 @@ check_start() {
 }
 
 new_cluster() (
-    local step MAPS=(--map-node n2=n1 --map-network br5=br0)
+    local step MAPS=(--map-node N2=N1 --map-network br5=br0)
     cluster_up 1
     ceph_up 1
     on n1 quickmig pool add vms "ceph://vm@$CEPH_MON/vms"
-    for step in refusal interruption settings start; do
+    for step in refusal interruption settings schedule start; do
         say "--- $step"
         "check_$step"
     done

@@ -398,6 +398,7 @@ record_success(backup *b, GError **error)
     g_free(data->backup_dir);
     data->backup_dir = g_strdup(b->request->dir);
     data->backup_us = b->began_us;
+    data->recovered = false;
     qm__destination_remember(&b->destination, s->local.self.name, data);
     return qm__session_end(s, history, error);
 }
@@ -472,6 +473,7 @@ forget(qm_session *s, GError **error)
     g_clear_pointer(&data->backup_dir, g_free);
     g_clear_pointer(&data->destinations, g_strfreev);
     data->backup_us = 0;
+    data->recovered = false;
     return qm__session_end(s, NULL, error);
 }
 

@@ -15,7 +15,9 @@
 #include "ops/cluster/resource-wait.h"
 #include "ops/protect/interrupted.h"
 #include "ops/batch.h"
+#include "pacemaker/backup-schedule.h"
 #include "pacemaker/cib.h"
+#include "restore.h"
 #include "virt/catalog.h"
 
 #define START_S 600
@@ -179,11 +181,13 @@ plan_all(job *j, GError **error)
 {
     g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
     qm_session *s = &j->session;
+    g_auto(qm_backup_schedule) schedule = {0};
     g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__cib_load(qm__op_deadline(s->ctx), &cib, error) ||
         !qm__lost_vms_find(s, j->request, cib, &j->result->vms, error))
         return false;
+    j->result->scheduled = qm__backup_schedule_read(cib, &schedule);
     for (char **disk = j->request->disks; disk != NULL && *disk != NULL; disk++)
         if (!assign_disk(j, *disk, error))
             return false;
@@ -228,9 +232,11 @@ restore_next(void *state)
     qm_lost_vm *vm = g_queue_pop_head(&j->queue);
 
     qm__op_progress(ctx, "%s: restoring", vm->name);
-    if (create_vm(j, vm, &vm->error) &&
-        qm__settings_restore(ctx, vm->uuid, vm->resource, vm->settings,
-                             &vm->error))
+    if (create_vm(j, vm, &vm->error))
+        qm__record_recovery(ctx, vm->resource, j->request->dir,
+                            vm->backup.point);
+    if (vm->error == NULL && qm__settings_restore(ctx, vm->uuid, vm->resource,
+                                                  vm->settings, &vm->error))
         vm->state = QM_LOST_RESTORED;
     else
         qm__op_warn(ctx, "%s: %s", vm->name, vm->error->message);

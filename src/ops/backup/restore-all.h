@@ -48,6 +48,7 @@ typedef struct {
 typedef struct {
     GPtrArray *vms; /* qm_lost_vm, by priority; may be NULL */
     GStrv missing;  /* secrets, networks and nodes, as texts; may be NULL */
+    bool scheduled; /* the cluster has a backup schedule */
 } qm_restore_all_result;
 
 /* One VM's failure does not stop the others.  @ret is zeroed; clear it in any

@@ -67,6 +67,29 @@ original_is_gone(const qm_op_context *ctx, const qm_domxml *original)
     return true;
 }
 
+void
+qm__record_recovery(const qm_op_context *ctx, const char *vm, const char *dir,
+                    const qm_backup_point *point)
+{
+    g_autofree char *history =
+        g_strconcat("restored from backup ", point->id, NULL);
+    g_autoptr(GError) why = NULL;
+    g_auto(qm_session) s = {0};
+
+    if (qm__session_open(&s, ctx, "restore", vm, &why)) {
+        qm_data_note *data = &qm__session_note(&s)->data;
+
+        g_free(data->backup_dir);
+        data->backup_dir = g_strdup(dir);
+        data->backup_us = point->label.time_us;
+        data->recovered = true;
+        if (qm__session_end(&s, history, &why))
+            return;
+    }
+    qm__op_warn(ctx, "%s will not be reported as overdue for a backup: %s", vm,
+                why->message);
+}
+
 static bool
 restore_as_new(restore *r, GError **error)
 {
@@ -86,9 +109,13 @@ restore_as_new(restore *r, GError **error)
         return false;
     qm__op_begin_changes(s->ctx);
     r->result->disks = g_strdupv(vm.paths);
-    return qm__backup_write(s, r->point, &vm, r->request->scratch, error) &&
-           qm__new_vm_create(s, &vm, &r->backup.firmware, &r->result->info,
-                             error);
+    if (!qm__backup_write(s, r->point, &vm, r->request->scratch, error) ||
+        !qm__new_vm_create(s, &vm, &r->backup.firmware, &r->result->info,
+                           error))
+        return false;
+    if (vm.keep_identity)
+        qm__record_recovery(s->ctx, original->name, r->request->dir, r->point);
+    return true;
 }
 
 /* --- in place: checks ----------------------------------------------------- */

@@ -6,6 +6,7 @@
 #ifndef QM_RESTORE_H
 #define QM_RESTORE_H
 
+#include "backup-point.h"
 #include "ops/data/new-vm.h"
 #include "ops/remote/remote.h"
 
@@ -30,5 +31,11 @@ typedef struct {
 /* For qm__data_run().  A new VM can be made on any node. */
 extern const qm_remote_op qm__remote_restore;
 QM_DEFINE_RESULT_CLEANUP(qm_restore_result, qm__remote_restore)
+
+/* For a lost VM that has just been recreated from its backup in @dir, and is
+ * off.  Records that as its last backup, so that the next one is missed if it
+ * does not come.  A failure is a warning. */
+void qm__record_recovery(const qm_op_context *ctx, const char *vm,
+                         const char *dir, const qm_backup_point *point);
 
 #endif

@@ -194,6 +194,13 @@ add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
             g_strdup_printf(
                 "quickmig backup %s %s   # or: quickmig backup --forget %s",
                 name, dir, name));
+    if (d->recovered && vm->target->backup_owed_us == 0)
+        add(problems, QM_PROBLEM_BACKUP, false,
+            g_strdup("it has had no backup since it was restored, and none is "
+                     "scheduled"),
+            g_strdup_printf(
+                "quickmig schedule set DIR   # or: quickmig backup --forget %s",
+                name));
     if (test.verdict == QM_RESTORE_FAILED)
         add(problems, QM_PROBLEM_BACKUP, false,
             g_strconcat("its rehearsed restore has failed: ", test.detail,
