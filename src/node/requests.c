@@ -28,6 +28,7 @@
 #include "ops/backup/backup.h"
 #include "ops/data/clone.h"
 #include "ops/remote/holder.h"
+#include "ops/remote/other-guests.h"
 #include "ops/backup/restore.h"
 #include "ops/data/snapshot.h"
 #include "ops/backup/restore-test.h"
@@ -37,31 +38,19 @@
 #define PROCESSES_MAX 128
 
 static const qm_remote_op *const operations[] = {
-    &qm__remote_attach,
-    &qm__remote_cancel_disk_move,
-    &qm__remote_console,
-    &qm__remote_detach,
-    &qm__remote_details,
-    &qm__remote_discard,
-    &qm__remote_edit,
-    &qm__remote_grow,
-    &qm__remote_move_disk,
-    &qm__remote_protect,
-    &qm__remote_rebuild,
-    &qm__remote_release,
-    &qm__remote_remove,
-    &qm__remote_resize,
-    &qm__remote_set_cpu,
-    &qm__remote_unprotect,
-    &qm__remote_vault_contents,
-    &qm__remote_vault_move,
-    &qm__remote_backup,
-    &qm__remote_clone,
-    &qm__remote_hold,
-    &qm__remote_restore,
-    &qm__remote_snapshot,
-    &qm__remote_restore_test,
-    NULL,
+    &qm__remote_attach,       &qm__remote_cancel_disk_move,
+    &qm__remote_console,      &qm__remote_detach,
+    &qm__remote_details,      &qm__remote_discard,
+    &qm__remote_edit,         &qm__remote_grow,
+    &qm__remote_guests,       &qm__remote_move_disk,
+    &qm__remote_protect,      &qm__remote_rebuild,
+    &qm__remote_release,      &qm__remote_remove,
+    &qm__remote_resize,       &qm__remote_set_cpu,
+    &qm__remote_unprotect,    &qm__remote_vault_contents,
+    &qm__remote_vault_move,   &qm__remote_backup,
+    &qm__remote_clone,        &qm__remote_hold,
+    &qm__remote_restore,      &qm__remote_snapshot,
+    &qm__remote_restore_test, NULL,
 };
 
 static unsigned processes;

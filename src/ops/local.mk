@@ -230,6 +230,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/remote/local-vm.c \
 	src/ops/remote/local-vm.h \
 	src/ops/remote/remote-serve.c \
+	src/ops/remote/other-guests.c \
+	src/ops/remote/other-guests.h \
 	src/ops/remote/remote.c \
 	src/ops/remote/remote.h \
 	src/ops/remote/vault-contents.c \

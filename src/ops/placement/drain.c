@@ -19,6 +19,7 @@
 #include "ops/lookup/vm-report.h"
 #include "ops/diagnose/share-status.h"
 #include "pacemaker/rest.h"
+#include "ops/remote/other-guests.h"
 
 #define STANDBY (20 * QM_S)
 #define UNSURE  "%s is in standby, and may NOT be safe to switch off: "
@@ -33,6 +34,8 @@ typedef struct {
     GPtrArray *here;  /* those of them that run on the node */
     int idle_timeout; /* seconds to wait for the cluster to become idle */
     GPtrArray *moved; /* resources that were moved, or that standby moves */
+    char *others;     /* unprotected domains on the node; NULL: none known */
+    bool others_known;
 } drain;
 
 /* --- finding VMs --------------------------------------------------------- */
@@ -275,6 +278,50 @@ check_quorum(const drain *d, GError **error)
                d->node);
 }
 
+/* Before standby stops the node's quickmigd. */
+static void
+find_other_guests(drain *d)
+{
+    d->others_known =
+        qm__other_guests(d->ctx, d->node, d->vms, &d->others, NULL);
+    if (d->others != NULL)
+        qm__op_warn(d->ctx, "%s also runs VMs that are not protected: %s",
+                    d->node, d->others);
+}
+
+/* Standby also moves the VMs of another agent. */
+static bool
+has_other_agent(const drain *d)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (qm__cib_load(qm__op_deadline(d->ctx), &cib, NULL))
+        QM_EACH (r, cib->primitives)
+            if (qm__rsc_is_a(r, "ocf", NULL, "VirtualDomain"))
+                return true;
+    return false;
+}
+
+static bool
+check_other_guests(const drain *d, GError **error)
+{
+    g_autofree char *now = NULL;
+
+    if (d->others != NULL &&
+        !qm__other_guests(d->ctx, d->node, d->vms, &now, NULL))
+        now = has_other_agent(d) ? NULL : g_strdup(d->others);
+    if (!d->others_known)
+        qm__op_warn(d->ctx,
+                    "cannot check %s for VMs that are not protected: run virsh "
+                    "list there",
+                    d->node);
+    return now == NULL ||
+           qm__refuse(error,
+                      "%s is in standby, but NOT safe to switch off: shut down "
+                      "or protect these VMs there: %s",
+                      d->node, now);
+}
+
 /* The node is empty.  Are its VMs running elsewhere? */
 static bool
 check_moved(const drain *d, GError **error)
@@ -372,6 +419,7 @@ empty(drain *d, GError **error)
         !plan(d, error))
         return false;
     g_clear_pointer(&cache, qm__read_cache_end);
+    find_other_guests(d);
     if (d->request->dry_run)
         return true;
     if (!confirm(d, error))
@@ -395,7 +443,7 @@ empty(drain *d, GError **error)
         return refuse_not_empty(d, unknown, error);
     return check_moved(d, error) && check_outcome(d, error) &&
            qm__boot_watch_check(&boots, d->ctx, error) &&
-           check_quorum(d, error);
+           check_quorum(d, error) && check_other_guests(d, error);
 }
 
 bool
@@ -423,6 +471,7 @@ qm__op_drain(const qm_op_context *ctx, const qm_drain_request *request,
     bool ok = qm__require_node(ctx, d.node, error) && empty(&d, error);
 
     qm__planner_free(d.before);
+    g_free(d.others);
     g_ptr_array_unref(d.here);
     g_ptr_array_unref(d.moved);
     g_clear_pointer(&d.vms, g_ptr_array_unref);
