@@ -90,7 +90,7 @@ cib_lacks() { # TEXT
     cib=$(on "$DC" cibadmin --query) && [[ $cib != *"$1"* ]]
 }
 
-# The default is what a killed vault move leaves.
+# The default is what a killed vault move of an older release leaves.
 killed_commands() {
     vm_remember web
     on "$DC" cibadmin --modify --allow-create --scope configuration --xml-text "

@@ -84,6 +84,18 @@ reboot_is_finished_after_its_stop(void **state)
     }
 }
 
+static void
+interrupted_command_delays_no_failover(void **state)
+{
+    for (int active = 0; active <= 1; active++) {
+        qm_node_view node = {.now = T0, .idle = true};
+        qm_vm_view vm = {.abandoned = true, .wanted = true, .active = active};
+
+        decide(&node, &vm, NULL);
+        assert_int_equal(vm.changes, active ? 0 : QM_DO_FINISH);
+    }
+}
+
 /* The VM migrates from second 30 to 100, and the DC is busy from 160 to 165. */
 static void
 move_is_finished_after_a_quiet_minute(void **state)
@@ -186,6 +198,7 @@ main(void)
         cmocka_unit_test(retries_back_off),
         cmocka_unit_test(retries_wait),
         cmocka_unit_test(reboot_is_finished_after_its_stop),
+        cmocka_unit_test(interrupted_command_delays_no_failover),
         cmocka_unit_test(move_is_finished_after_a_quiet_minute),
         cmocka_unit_test(failover_needs_every_condition),
         cmocka_unit_test(neighbors_leave_first),

@@ -199,10 +199,8 @@ end_temporary(const qm_pass *p)
 {
     g_autoptr(GError) why = NULL;
 
-    if ((p->node.manage_all && !qm__temporary_manage_all(&why)) ||
-        (p->node.idle &&
-         !qm__temporary_remove_expired(p->temporary,
-                                       qm__deadline_in(QM_PASS_CALL), &why)))
+    if (p->node.idle && !qm__temporary_remove_expired(
+                            p->temporary, qm__deadline_in(QM_PASS_CALL), &why))
         qm__warning(
             "cannot remove the settings of an interrupted command yet: %s",
             why->message);

@@ -157,6 +157,8 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
     qm_backoff *operation = &vm->memo.operation;
     unsigned finish = (vm->abandoned ? QM_DO_FINISH : 0U) |
                       (awaits_reboot_command(vm) ? QM_DO_END_REBOOT : 0U);
+    /* Its failover waits for this. */
+    bool urgent = vm->abandoned && vm->wanted && !vm->active;
 
     if (vm->duplicate || vm->postponed || finish != 0)
         again_in(node, vm->duplicate ? PROBE_S : BUSY_S);
@@ -166,7 +168,7 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
         vm->changes |= QM_DO_RETRY_STOP;
     if (finish == 0) {
         operation->since = 0;
-    } else if (is_due(operation, false, node->now) && node->idle) {
+    } else if (is_due(operation, urgent, node->now) && node->idle) {
         vm->changes |= finish;
         retried(operation, node->now);
     }
@@ -312,7 +314,6 @@ qm__reconcile_decide(qm_node_view *node)
     }
     decide_history(node);
     node->fence = next_fence(node);
-    node->manage_all = node->all_unmanaged && node->unclean && node->idle;
-    if (node->fence != QM_FENCE_NO || node->all_unmanaged)
+    if (node->fence != QM_FENCE_NO)
         again_in(node, BUSY_S);
 }

@@ -67,15 +67,12 @@ typedef struct {
     int64_t now;
     GPtrArray *vms;             /* qm_vm_view */
     bool idle;                  /* Pacemaker */
-    bool unclean;               /* a node has to be fenced */
-    bool all_unmanaged;         /* by a command, for its probes */
     const char *fence_obstacle; /* why this node must stay; NULL: it may go */
     qm_migration_history history;
     qm_rival rival; /* another node has announced its fencing */
 
     qm_fence fence;        /* of this node; updated by the decision */
     const char *waits_for; /* a VM that keeps it from being fenced; or NULL */
-    bool manage_all;       /* again, for a failover */
     bool prune_history;    /* remove the finished migrations */
     unsigned next_s;       /* until the next pass */
 } qm_node_view;

@@ -337,9 +337,6 @@ qm__pass_observe(qm_pass *p, GError **error)
         return false;
     QM_EACH_IN (qm_vm_view, v, p->node.vms)
         take_status(p, v);
-    QM_EACH (n, p->status->hosts)
-        p->node.unclean |= n->unclean;
-    p->node.all_unmanaged = qm__temporary_all_unmanaged(p->cib);
     p->node.idle = qm__dc_state(qm__deadline_in(QM_PASS_CALL)) == QM_DC_IDLE;
     return true;
 }

@@ -83,8 +83,8 @@ leaving_node(const qm_cib *cib)
     return NULL;
 }
 
-/* A node that shuts down leaves at once if its VMs become unmanaged, and
- * neither migrates nor saves them. */
+/* A node that is shutting down may be past the point at which an unmanaged
+ * resource holds it up.  It would then neither migrate nor save the guest. */
 static bool
 await_shutdowns(const qm_op_context *ctx, int64_t deadline, GError **error)
 {
@@ -110,6 +110,23 @@ await_shutdowns(const qm_op_context *ctx, int64_t deadline, GError **error)
     }
 }
 
+static bool
+set_maintenance(const qm_op_context *ctx, const char *id, GError **error)
+{
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
+    const qm_cib_rsc *r;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    if ((r = qm__cib_primitive(cib, id)) == NULL || r->vm)
+        return qm__resource_set(id, true, "maintenance", "true", error);
+    d = qm__draft_new(cib);
+    qm__temporary_delay_shutdowns(d, cib, id);
+    qm__draft_set_meta(d, id, "maintenance", "true");
+    return qm__draft_commit(d, error);
+}
+
 /* Pacemaker never becomes idle while it misses a guest that it may not start,
  * so a repeated command does not wait for that. */
 bool
@@ -125,7 +142,7 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
     /* Other work ends first, so that the VM is unmanaged only briefly. */
     if (!qm__cluster_await_rest(deadline, error) ||
         !await_shutdowns(ctx, deadline, error) ||
-        !qm__resource_set(id, true, "maintenance", "true", error))
+        !set_maintenance(ctx, id, error))
         return false;
     if (qm__cluster_await_rest(deadline, error))
         return true;
@@ -137,7 +154,11 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
 bool
 qm__resource_release(const char *id, GError **error)
 {
-    return qm__resource_unset(id, "maintenance", error);
+    if (!qm__resource_unset(id, "maintenance", error))
+        return false;
+    /* If this fails, quickmigd does it later. */
+    (void) qm__temporary_end_orders(id, true, qm__deadline_in(CALL), NULL);
+    return true;
 }
 
 void
@@ -152,20 +173,41 @@ qm__resource_release_or_warn(const qm_op_context *ctx, const char *id)
                     id, id, why->message);
 }
 
-/* While a resource's state is unknown, Pacemaker stops those that depend on it,
- * and gives its capacity to others.  Also true if the scheduler cannot tell. */
-static bool
-probe_affects_others(const qm_op_context *ctx, const char *id)
+/* What Pacemaker would do to others if it forgot that @id runs; NULL: the
+ * scheduler cannot tell. */
+static GPtrArray *
+effects_of_probe(const qm_cib *cib, const char *id)
 {
     g_autoptr(qm_simulation) s = NULL;
-    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, NULL) ||
-        !qm__simulation_new(cib, &s, NULL) ||
+    if (!qm__simulation_new(cib, &s, NULL) ||
         qm__simulation_node(s, id) == NULL)
-        return true;
+        return NULL;
     qm__simulation_stopped(s, id);
-    return !qm__simulation_step(s, NULL) || qm__simulation_effects(s)->len > 0;
+    return qm__simulation_step(s, NULL)
+               ? qm__effects_copy(qm__simulation_effects(s))
+               : NULL;
+}
+
+/* While a resource's state is unknown, Pacemaker stops those that depend on it,
+ * and gives its capacity to others.  These actions wait for the probes instead,
+ * whose result makes them unnecessary. */
+static bool
+shield_others(const qm_op_context *ctx, const char *id, GError **error)
+{
+    g_autoptr(GPtrArray) effects = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    effects = effects_of_probe(cib, id);
+    d = qm__draft_new(cib);
+    QM_EACH (r, cib->primitives)
+        if (!qm__same(r->id, id) &&
+            (effects == NULL || qm__effects_last(effects, r->id) != NULL))
+            qm__temporary_await_probes(d, id, r);
+    return qm__draft_commit(d, error);
 }
 
 bool
@@ -174,18 +216,13 @@ qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
 {
     const qm_expected_probe sight = {
         .id = id, .provider = provider, .node = node};
-    g_autoptr(GError) why = NULL;
-    bool calm = node != NULL && probe_affects_others(ctx, id), ok;
 
-    if (calm && (!await_shutdowns(ctx, deadline, error) ||
-                 !qm__temporary_unmanage_all(error)))
+    if ((node != NULL && !shield_others(ctx, id, error)) ||
+        !qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)),
+                              error) ||
+        !qm__await_expected(ctx, &sight, deadline, error))
         return false;
-    ok =
-        qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
-        qm__await_expected(ctx, &sight, deadline, error);
-    if (ok && node != NULL) /* if this fails, quickmigd does it later */
+    if (node != NULL) /* if this fails, quickmigd does it later */
         (void) qm__probe_duplicates_remove(qm__op_deadline(ctx), NULL);
-    if (calm && !qm__temporary_manage_all(&why))
-        qm__op_warn(ctx, "%s; in a minute it ends by itself", why->message);
-    return ok;
+    return qm__temporary_end_orders(id, false, qm__op_deadline(ctx), error);
 }

@@ -33,7 +33,8 @@ qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
 /* Is it in maintenance, as an interrupted command leaves it? */
 bool qm__resource_is_held(const qm_cib *cib, const char *id);
 /* Puts it into maintenance until qm__resource_release(), and waits for pending
- * actions.  On failure nothing is changed. */
+ * actions.  A node that begins to shut down meanwhile waits for the release, if
+ * it runs quickmigd.  On failure nothing is changed. */
 bool qm__resource_hold(const qm_op_context *ctx, const char *id,
                        int64_t deadline, GError **error);
 bool qm__resource_release(const char *id, GError **error);

@@ -9,6 +9,7 @@
 #include "ops/resource/resource-plan.h"
 #include "ops/resource/storage-deps.h"
 #include "ops/vm/policy.h"
+#include "pacemaker/edit/temporary.h"
 
 #define UPGRADED "pcmk__3_10_upgrade-"
 
@@ -48,6 +49,7 @@ qm__constraint_is_generated(const char *constraint, const char *id)
            strcmp(constraint, before) == 0 || strcmp(constraint, after) == 0 ||
            strcmp(constraint, prefer) == 0 ||
            g_str_has_prefix(constraint, allowed) ||
+           g_str_has_prefix(constraint, QM_HOLD_PREFIX) ||
            qm__is_storage_dep(constraint, id);
 }
 

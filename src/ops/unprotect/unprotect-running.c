@@ -22,6 +22,7 @@
 #include "ops/cluster/resource-wait.h"
 #include "ops/protect/protect-running.h"
 #include "ops/handover/snapshot-transfer.h"
+#include "pacemaker/edit/temporary.h"
 #include "pacemaker/rest.h"
 #include "ops/lookup/resource-defaults.h"
 
@@ -85,8 +86,10 @@ restore_resource(const removal *l, GError **error)
     if (!qm__cib_load(qm__op_deadline(l->ctx), &cib, error))
         return false;
     d = qm__draft_new(cib);
-    return qm__vd_restore(d, l->target->resource, error) &&
-           qm__draft_commit(d, error);
+    if (!qm__vd_restore(d, l->target->resource, error))
+        return false;
+    qm__temporary_delay_shutdowns(d, cib, l->target->resource);
+    return qm__draft_commit(d, error);
 }
 
 /* @node: where it runs; NULL: nowhere. */

@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Each setting is a separate attribute set with a time rule, and overrides the
- * others.
+ * others.  An order constraint cannot have a rule, so those of a hold expire
+ * when their resource is managed again.
  */
 #include "config.h"
 #include "base/fail.h"
@@ -16,8 +17,10 @@
 #define LASTS_S 900
 #define BRIEF_S 90
 
-#define CALM   "quickmig-calm"
-#define CALM_S 60
+#define CALM "quickmig-calm" /* an older release's default: all unmanaged */
+
+#define BEFORE_SHUTDOWN QM_HOLD_PREFIX "shutdown-"
+#define AFTER_PROBES    QM_HOLD_PREFIX "probe-"
 
 #define UNTIL "<date_expression id=\"%s-end\" operation=\"lt\" end=\"%s\"/>"
 
@@ -171,40 +174,92 @@ qm__temporary_stop(const char *resource, const char *node, const char *name,
            qm__draft_commit(d, error);
 }
 
-bool
-qm__temporary_unmanage_all(GError **error)
-{
-    g_autofree char *text = time_in(CALM_S);
-    g_autofree char *xml = g_strdup_printf(
-        "<configuration><rsc_defaults><meta_attributes id=\"" CALM "\" "
-        "score=\"1000000\"><rule id=\"" CALM "-rule\" score=\"INFINITY\">"
-        "<date_expression id=\"" CALM "-end\" operation=\"lt\" end=\"%s\"/>"
-        "</rule><nvpair id=\"" CALM "-is-managed\" name=\"is-managed\" "
-        "value=\"false\"/></meta_attributes></rsc_defaults></configuration>",
-        text);
+/* --- order constraints of a hold ----------------------------------------- */
 
-    return qm__cib_apply(xml, error);
+static void
+order_after_stop(qm_draft *d, const char *id, const char *kind,
+                 const char *first, const char *then, const char *action)
+{
+    qm__draft_drop_constraint(d, id);
+    (void) qm__edit_add(qm__edit_section(qm__draft_root(d), "constraints"),
+                        "rsc_order", "id", id, "kind", kind, "first", first,
+                        "first-action", "stop", "then", then, "then-action",
+                        action, "symmetrical", "false", NULL);
+}
+
+/* An unmanaged resource cannot stop, so quickmigd cannot either. */
+void
+qm__temporary_delay_shutdowns(qm_draft *d, const qm_cib *cib,
+                              const char *resource)
+{
+    g_autofree char *id = g_strconcat(BEFORE_SHUTDOWN, resource, NULL);
+
+    QM_EACH (r, cib->primitives)
+        if (r->daemon && r->clone != NULL)
+            order_after_stop(d, id, "Mandatory", resource, r->clone->id,
+                             "stop");
+}
+
+/* Pacemaker orders whatever follows a resource's stop after its probes, too. */
+void
+qm__temporary_await_probes(qm_draft *d, const char *resource,
+                           const qm_cib_rsc *other)
+{
+    static const char *const actions[] = {"stop", "start", "demote", "promote"};
+    const char *then = other->clone != NULL ? other->clone->id : other->id;
+
+    for (size_t i = 0; i < (other->clone != NULL ? 4U : 2U); i++) {
+        g_autofree char *id = g_strdup_printf(AFTER_PROBES "%s-then-%s-%s",
+                                              resource, actions[i], then);
+
+        order_after_stop(d, id, "Optional", resource, then, actions[i]);
+    }
+}
+
+static bool
+is_order(const qm_cib_constraint *c, const char *prefix)
+{
+    return c->id != NULL && c->first != NULL && g_str_has_prefix(c->id, prefix);
 }
 
 bool
-qm__temporary_all_unmanaged(const qm_cib *cib)
+qm__temporary_end_orders(const char *resource, bool all, int64_t deadline,
+                         GError **error)
 {
-    return g_hash_table_contains(cib->ids, CALM);
+    g_autoptr(GPtrArray) ids = g_ptr_array_new();
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_load(deadline, &cib, error))
+        return false;
+    QM_EACH (c, cib->constraints)
+        if (is_order(c, all ? QM_HOLD_PREFIX : AFTER_PROBES) &&
+            qm__same(c->first, resource))
+            g_ptr_array_add(ids, (gpointer) c->id);
+    return qm__cib_remove_all("/cib/configuration/constraints/rsc_order", "@id",
+                              ids, deadline, error);
 }
 
-bool
-qm__temporary_manage_all(GError **error)
+static bool
+is_managed(const qm_cib *cib, const char *id)
 {
-    return qm__cib_remove("meta_attributes", CALM, error);
+    const qm_cib_rsc *r = qm__cib_primitive(cib, id);
+
+    return r != NULL && qm__cib_bool(qm__attr(r->meta, "is-managed"), true) &&
+           !qm__cib_bool(qm__attr(r->meta, "maintenance"), false);
 }
+
+/* --- leftovers ----------------------------------------------------------- */
 
 GPtrArray *
 qm__temporary_list(const qm_cib *cib)
 {
     GPtrArray *ids = g_ptr_array_new_with_free_func(g_free);
 
-    if (qm__temporary_all_unmanaged(cib))
+    if (g_hash_table_contains(cib->ids, CALM))
         g_ptr_array_add(ids, g_strdup(CALM));
+    QM_EACH (c, cib->constraints)
+        if (is_order(c, QM_HOLD_PREFIX) && is_managed(cib, c->first))
+            g_ptr_array_add(ids, g_strdup(c->id));
     QM_EACH (r, cib->primitives) {
         for (size_t i = 0; r->vm && i < G_N_ELEMENTS(suffixes); i++) {
             g_autofree char *id = id_of(r->id, i);
@@ -223,8 +278,9 @@ qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
     g_autofree char *path = g_date_time_format(
-        now, "/cib/configuration//*[translate(rule/date_expression/@end, "
-             "'-T:Z', '') < %Y%m%d%H%M%S]");
+        now,
+        "/cib/configuration//*[self::rsc_order or "
+        "translate(rule/date_expression/@end, '-T:Z', '') < %Y%m%d%H%M%S]");
 
     return qm__cib_remove_all(path, "@id", ids, deadline, error);
 }

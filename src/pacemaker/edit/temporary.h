@@ -31,13 +31,24 @@ bool qm__temporary_is_here(const qm_cib *cib, const char *resource);
 bool qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                         const char *node, const char *end, GError **error);
 
-/* For a minute at most.  It also holds up failovers, so avoid it if possible.
- */
-bool qm__temporary_unmanage_all(GError **error);
-bool qm__temporary_all_unmanaged(const qm_cib *cib);
-bool qm__temporary_manage_all(GError **error);
+/* Order constraints for the time in which a command has unmanaged @resource.
+ * Their IDs begin with this. */
+#define QM_HOLD_PREFIX "quickmig-hold-"
 
-/* The IDs of all these settings in @cib.  Pure.  Unref the array. */
+/* No node with quickmigd finishes its shutdown while @resource is active.  A
+ * protected VM has such a constraint for good.  Pure. */
+void qm__temporary_delay_shutdowns(qm_draft *d, const qm_cib *cib,
+                                   const char *resource);
+/* Pacemaker acts on @other only after the probes of @resource.  This can form
+ * an ordering loop once @resource is managed.  Pure. */
+void qm__temporary_await_probes(qm_draft *d, const char *resource,
+                                const qm_cib_rsc *other);
+/* Removes those for the probes; with @all, also that for shutdowns. */
+bool qm__temporary_end_orders(const char *resource, bool all, int64_t deadline,
+                              GError **error);
+
+/* The IDs of all these settings in @cib, but for the constraints of a resource
+ * that is still unmanaged.  Pure.  Unref the array. */
 GPtrArray *qm__temporary_list(const qm_cib *cib);
 bool qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
                                   GError **error);
