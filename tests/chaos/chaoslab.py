@@ -25,9 +25,9 @@ KINDS = (
 # minutes to wait.
 META = ("allow-migrate=true", "migration-threshold=3", "failure-timeout=30s",
         "target-role=Stopped")
-RECORD = re.compile(r"(\S+ \S+) \S+ \S+ (\S+): .*record: \S+ -> (\w+),")
-LEFTOVER = re.compile(r'id="[^"]*-stop-postponed-[^"]*"|'
+LEFTOVER = re.compile(r'id="[^"]*(-stop-postponed-|quickmig-hold-)[^"]*"|'
                       r'name="(terminate|quickmig-moving-[^"]*)" value="[^"]')
+SKEWED = benchlab.BUILD / "tests/cluster/.libs/skewed-clock.so"
 LEADING = ("S_IDLE", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE")
 
 
@@ -62,6 +62,7 @@ class ChaosLab(benchlab.Lab):
         self.env = dict(os.environ, QM_LAB_DIR=str(self.dir))
         self.machines = [Machine(i, share) for i in range(vms)]
         self.state = ""  # why the cluster is not at rest
+        self.strategy = "default"
 
     def __enter__(self):
         try:
@@ -104,6 +105,51 @@ class ChaosLab(benchlab.Lab):
             self.set_role(vm, True)
         for vm in self.machines:
             self.wait_ticks(vm.name, 5)
+
+    def apply(self, setting):
+        """Of plan.Setting.  Returns whether it has changed anything."""
+        changed = setting.strategy != self.strategy
+        if changed:
+            self.set_strategy(setting.strategy)
+        for node in self.nodes:
+            offset = setting.offset if node == setting.node else 0
+            if offset != self.clock_offset(node):
+                self.set_clock(node, offset)
+                changed = True
+        return changed
+
+    def set_strategy(self, strategy):
+        """All VMs fit on two nodes."""
+        slots = str((len(self.machines) + 1) // 2)
+        for node in self.nodes:
+            self.on("n1", "crm_attribute", "--node", node, "--utilization",
+                    "--name", "slots", "--update", slots)
+        for vm in self.machines:
+            self.on("n1", "crm_resource", "--utilization", "-r", vm.name,
+                    "-p", "slots", "-v", "1")
+        self.on("n1", "crm_attribute", "--name", "placement-strategy",
+                "--update", strategy)
+        self.strategy = strategy
+
+    def clock_offset(self, node):
+        for pid in self.processes(node, rb"^\S*pacemakerd"):
+            found = re.search(rb"QM_SKEW_S=(-?\d+)", pathlib.Path(
+                f"/proc/{pid}/environ").read_bytes())
+            return int(found[1]) if found else 0
+        return 0
+
+    def set_clock(self, node, offset):
+        """For Pacemaker and all that it starts, until its next start."""
+        if not SKEWED.exists():
+            raise benchlab.BenchError(f"not built: {SKEWED}")
+        self.lab("pacemaker", node, "stop", timeout=380)
+        if offset:
+            self.env["QM_LAB_ENVIRONMENT"] = \
+                f"LD_PRELOAD={SKEWED} QM_SKEW_S={offset}"
+        try:
+            self.lab("pacemaker", node, "start")
+        finally:
+            self.env.pop("QM_LAB_ENVIRONMENT", None)
 
     def start_ssh(self):
         """For direct migration. A node that reboots has no sshd until the
@@ -279,18 +325,6 @@ class ChaosLab(benchlab.Lab):
                     not (by_others and match[2] == match[3])):
                 found.append((int(match[1]) / 1000, match[2]))
         return found
-
-    def is_saved(self, name, when):
-        """Was the VM's memory committed to its vault then, and not yet taken
-        from there, as the nodes' logs have it?"""
-        last = ("", "")
-        for path in self.dir.glob("nodes/*/log/quickmig/quickmig.log"):
-            for line in path.read_text(errors="replace").splitlines():
-                match = RECORD.match(line)
-                if match and match[2] == name and benchlab.datetime.datetime \
-                        .fromisoformat(match[1]).timestamp() <= when:
-                    last = max(last, (match[1], match[3]))
-        return last[1] == "SAVED"
 
     def is_complete(self):
         for node in self.nodes:

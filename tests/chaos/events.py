@@ -12,18 +12,23 @@ import time
 import benchlab
 
 PATIENCE = 4  # seconds to wait for a process that is to be killed
+# After these, the others cannot know what their node does.
+HIDE_A_NODE = {"kill-corosync", "kill-pacemaker", "reboot-node", "freeze-node",
+               "cut-cluster", "cut-all"}
 
 
 class Events:
-    def __init__(self, lab, round_, tell):
+    def __init__(self, lab, round_, records, tell):
         self.lab = lab
         self.round = round_
+        self.records = records
         self.tell = tell  # function(text)
         self.vm = next(m for m in lab.machines if m.name == round_.vm)
         self.began = time.time()
         self.ending = None
         self.lost = []    # (time, node): power lost by our hand
-        self.costs = []   # (time, VM's name, why it may be booted anew)
+        self.hits = []    # (time, node): it may be fenced
+        self.costs = []   # (time, node, VM's name, what ended its QEMU there)
         self.kinds = []   # that really happened
         host = self.vm.where
         x, y = [n for n in lab.nodes if n != host]
@@ -50,6 +55,8 @@ class Events:
         name = step.kind.replace("-", "_")
         self.tell(f"{step.kind} " +
                   " ".join(f"{k}={v}" for k, v in args.items()))
+        if step.kind in HIDE_A_NODE:
+            self.hits.append((time.time(), args["node"]))
         try:
             if getattr(self, name)(**{("for_" if k == "for" else k): v
                                       for k, v in args.items()}) is not False:
@@ -179,7 +186,8 @@ class Events:
             self.lab.lab("pacemaker", node, "start", check=False)
 
     def guest_off(self):
-        self.costs.append((time.time(), self.vm.name, "it shut itself down"))
+        self.costs.append((self.records.now(), self.names["host"],
+                           self.vm.name, "it shut itself down"))
         self.on(self.names["host"], "virsh", "-q", "shutdown", self.vm.name,
                 "--mode", "acpi", timeout=20)
 
@@ -216,14 +224,18 @@ class Events:
         return bool(pids)
 
     AGENT = rb"quickmig/VirtualMachine (start|stop|migrate_to|migrate_from)"
+    STOP = rb"quickmig/VirtualMachine stop"
     WORKER = rb"quickmigd --[a-z]"
 
     def kill_agent(self, node, after):
         if not self.wait_for(node, self.AGENT):
             return False
         time.sleep(after / 1000)
-        return self.signal(self.lab.processes(node, self.AGENT),
-                           signal.SIGKILL)
+        pids = self.lab.processes(node, self.AGENT)
+        # Pacemaker's answer to a failed stop is fencing.
+        if set(pids) & set(self.lab.processes(node, self.STOP)):
+            self.hits.append((time.time(), node))
+        return self.signal(pids, signal.SIGKILL)
 
     def freeze_agent(self, node, after, for_):
         if not self.wait_for(node, self.AGENT):
@@ -265,8 +277,10 @@ class Events:
                            if gates else [], signal.SIGKILL)
 
     def kill_qemu(self):
-        _, _, pids = self.qemu()
-        self.costs.append((time.time(), self.vm.name, "its QEMU was killed"))
+        node, _, pids = self.qemu()
+        if pids:
+            self.costs.append((self.records.now(), node, self.vm.name,
+                               "its QEMU was killed"))
         return self.signal(pids, signal.SIGKILL)
 
     def freeze_qemu(self, for_):
@@ -279,6 +293,8 @@ class Events:
         time.sleep(for_ / 1000)
         if self.lab.boot_of(node) == boot and self.lab.init_of(node):
             self.lab.lab("libvirtd", node, "start", check=False)
+
+    stop_libvirtd = kill_libvirtd
 
     def freeze_libvirtd(self, node, for_):
         return self.still(node, rb"^\S*libvirtd -d", for_)
@@ -294,8 +310,9 @@ class Events:
     # --- nodes, cables, storage
 
     def kill_node(self, node):
-        self.lost.append((time.time(), node))
+        self.hits.append((time.time(), node))
         self.lab.lab("kill", node, check=False)
+        self.lost.append((self.records.now(), node))
 
     def kill_nodes(self, nodes, for_):
         for node in nodes:

@@ -25,10 +25,23 @@ class Step:
 
 
 @dataclasses.dataclass
+class Setting:
+    """What holds for several rounds."""
+    strategy: str = "default"  # Pacemaker's placement-strategy
+    node: str = ""             # whose clock is wrong
+    offset: int = 0            # s
+
+    def __str__(self):
+        return (f", {self.strategy} placement" * (self.strategy != "default") +
+                f", clock of {self.node} {self.offset:+} s" * bool(self.node))
+
+
+@dataclasses.dataclass
 class Round:
     number: int
     vm: str
     steps: list
+    setting: Setting
 
     def disturbed(self):
         return any(step.kind not in ACTIONS for step in self.steps)
@@ -39,7 +52,7 @@ class Round:
                    for step in self.steps)
 
     def __str__(self):
-        return f"round {self.number} ({self.vm}): " + "; ".join(
+        return f"round {self.number} ({self.vm}{self.setting}): " + "; ".join(
             str(step) for step in self.steps)
 
 
@@ -145,6 +158,12 @@ DISTURBANCES = {
         "for": ms(r, 2000, 15000)}),
 }
 
+# They outlast several monitors, so only some rounds have one.
+LONG_FAULTS = {
+    "stop-libvirtd": (1, "libvirtd is stopped, as by an upgrade", lambda r: {
+        "node": r.choice(("host", "host", "x")), "for": ms(r, 35000, 70000)}),
+}
+
 # With --share, each round has one or two of these as well.
 SHARE_FAULTS = {
     "hang-share": (1, "the file server hangs", lambda r: {
@@ -172,6 +191,22 @@ def choose(rng, table, without=()):
     return name, table[name][2](rng)
 
 
+SETTING_LASTS = 6  # rounds
+
+
+def make_setting(seed, number):
+    """The first rounds have none."""
+    period = (number - 1) // SETTING_LASTS
+    if period == 0:
+        return Setting()
+    rng = random.Random(f"{seed}/setting/{period}")
+    strategy = rng.choice(("default", "utilization", "balanced", "minimal"))
+    if rng.random() < 0.5:
+        return Setting(strategy)
+    return Setting(strategy, rng.choice(("n1", "n2", "n3")),
+                   rng.choice((-7200, -90, 90, 7200)))
+
+
 def make_round(seed, number, vms, share=False):
     """Of one round: it does not depend on those before it."""
     rng = random.Random(f"{seed}/{number}")
@@ -196,8 +231,10 @@ def make_round(seed, number, vms, share=False):
         kind, args = choose(rng, SHARE_FAULTS, [s.kind for s in steps])
         at = 0 if kind == "slow-qemu" else ms(rng, 10, 5000)
         steps.append(Step(at, kind, args))
+    if rng.random() < 1 / 6:
+        steps.append(Step(ms(rng, 10, 5000), *choose(rng, LONG_FAULTS)))
     steps.sort(key=lambda s: s.at)
-    return Round(number, vm, steps)
+    return Round(number, vm, steps, make_setting(seed, number))
 
 
 def parse_numbers(text):

@@ -163,7 +163,6 @@ class Watch(threading.Thread):
         self.violations = []  # (time, text)
         self.consoles = {vm: Console(vm, self.complain) for vm in vms}
         self.files = {vm: open(lab.console(vm), "rb") for vm in vms}
-        self.holders = {vm: [] for vm in vms}  # (time, node): whose CPUs ran
         self.qemus = {}
         self.young = {}   # pid -> when it was first seen: it may yet exec
         self.known = set()
@@ -239,24 +238,8 @@ class Watch(threading.Thread):
             seconds = qemu.cpu_seconds()
             if seconds is not None:
                 used[qemu.vm][qemu.pid] = seconds
-                if seconds > Overlap.BUSY:
-                    self.holds(qemu, now)
         for vm in self.vms:
             if self.overlap.sample(vm, used[vm]):
                 where = [self.qemus[p].node for p in used[vm]]
                 self.complain(f"{vm}: two copies run at a time, on "
                               f"{' and '.join(where)}")
-
-    def holds(self, qemu, now):
-        history = self.holders[qemu.vm]
-        if not history or history[-1][1] != qemu.node:
-            history.append((now, qemu.node))
-
-    def held(self, vm, start, end):
-        """Nodes whose QEMU was the last to run the VM at some time then."""
-        nodes, history = set(), self.holders[vm]
-        for i, (since, node) in enumerate(history):
-            until = history[i + 1][0] if i + 1 < len(history) else end
-            if since <= end and until >= start:
-                nodes.add(node)
-        return nodes

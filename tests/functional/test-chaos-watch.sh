@@ -3,7 +3,8 @@
 # Copyright (C) 2026 the quickmig authors
 #
 # What the chaos run would say if it had to: consoles on which something went
-# wrong, made up; two busy QEMUs. A seed has one story only. Its report.
+# wrong, made up; two busy QEMUs; boots and fencings without a cause. A seed has
+# one story only. Its report.
 set -euo pipefail
 cd "$(dirname "$0")/../chaos"
 python3 -B - <<'PY'
@@ -12,7 +13,7 @@ import os
 import pathlib
 import tempfile
 
-import chaoslab
+import causes
 import plan
 import tally
 import watch
@@ -93,13 +94,54 @@ story = [str(plan.make_round(7, n, vms)) for n in range(1, 400)]
 assert story == [str(plan.make_round(7, n, vms)) for n in range(1, 400)]
 assert story != [str(plan.make_round(8, n, vms)) for n in range(1, 400)]
 text = "\n".join(story)
-for kind in [*plan.ACTIONS, *plan.DISTURBANCES]:
+for kind in [*plan.ACTIONS, *plan.DISTURBANCES, *plan.LONG_FAULTS,
+             "balanced placement", "clock of"]:
     assert f" {kind}" in text, kind
 
-line = ("2026-11-28 19:07:04.823 VirtualMachine[797] n3 quick1: notice: "
-        "migrate_to: record: SAVING -> SAVED, generation 1: the commit")
-assert chaoslab.RECORD.match(line).groups() == \
-    ("2026-11-28 19:07:04.823", "quick1", "SAVED")
+
+def records(*changes):
+    """One a second, from time 1 on.  Each: node, generation, old, new state."""
+    r = causes.Records({})
+    for now, change in enumerate(changes, 1):
+        node, generation, old, new, *cause = change.split()
+        r.feed(node, f"2026-11-28 19:07:04.823 VirtualMachine[797] {node} vm: "
+               f"notice: migrate_to: record: {old} -> {new}, generation "
+               f"{generation}: {' '.join(cause)}\n", now)
+    return r
+
+
+def excused(r, times=6):
+    """For each step, the nodes whose loss would excuse a boot."""
+    return [" ".join(node for node in ("n1", "n2") if causes.why_booted(
+        r, "vm", [(at + 0.5, node, None, "lost")], 0, 9))
+        for at in range(1, times)]
+
+
+saving = "n1 1 OFF RUNNING", "n1 1 RUNNING SAVING"
+restoring = *saving, "n1 1 SAVING SAVED", "n2 2 SAVED RESTORING"
+moved = records(*restoring, "n2 2 RESTORING RUNNING")
+assert excused(moved) == ["n1", "n1", "", "", "n2"], excused(moved)
+assert excused(records(*restoring, "n1 3 RESTORING SAVED"))[3] == ""
+assert excused(records(*restoring, "n1 3 RUNNING RUNNING"))[3] == "n2"
+direct = records(*saving, "n1 1 SAVING OFF direct migration: sent",
+                 "n2 2 OFF RUNNING direct migration: guest runs")
+assert excused(direct, 5) == ["n1", "n1 n2", "n2", "n2"], excused(direct, 5)
+assert excused(records(*saving, "n1 1 SAVING OFF lost"), 4) == ["n1", "n1", ""]
+for loss in (1.5, "n1", "other", "killed"), (0.5, "n1", "vm", "killed"):
+    assert not causes.why_booted(moved, "vm", [loss], 1, 9), loss
+
+
+def unexplained(fencings, hits, busy=True):
+    return causes.unexplained_fencing(fencings, hits, lambda *_: busy)
+
+
+once, twice = [(5, "n1")], [(5, "n1"), (9, "n1")]
+assert unexplained(once, [(1, "n1")]) is None
+for hits in [], [(1, "n2")], [(6, "n1")]:
+    assert unexplained(once, hits) == (5, "n1"), hits
+assert unexplained(twice, [(1, "n1")]) == (9, "n1")
+assert unexplained(twice, [(1, "n1")], busy=False) is None
+assert unexplained(twice, [(1, "n1"), (7, "n1")]) is None
 
 path = pathlib.Path(tempfile.mkdtemp()) / "report.md"
 path.write_text("# Title\n\nText.\n")
