@@ -78,6 +78,7 @@ dist_internals_DATA = \
 	doc/internals/backup-format.md \
 	doc/internals/batches.md \
 	doc/internals/chaos-tests.md \
+	doc/internals/excuses.md \
 	doc/internals/crash-tests.md \
 	doc/internals/lifecycle.dot \
 	doc/internals/events.md \

@@ -2,29 +2,29 @@
 # Copyright (C) 2026 the quickmig authors
 """What must happen without an administrator: invariants 13 and 14.
 
-They are checked from the step "unattended" on.
+They are checked from the step "unattended" on.  doc/internals/excuses.md lists
+when a VM may stay down.
 """
+import collections
 import contextlib
 import math
 
 from .kernel import Failure
+from .record import owner_of
 
 # Seconds.
 FENCING_BEGINS = 15
 STORAGE_FAILOVER = 180
-LAST_STOP_WAITS = 100           # for storage: a third of its timeout
-LAST_STOP_YIELDS = 30           # the same, if a failover waits for it
+FAILOVER_BEGINS = 60            # from the failure to a QEMU on another node
 RECOVERY = 1000                 # the longest back-off, and one start
 TIDY = 120
 
-COLD_COMMANDS = "poweroff", "shutdown", "reboot"
 LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
              "//rsc_location[contains(@id, '-reboot-here') or "
              "starts-with(@id, 'cli-')] | "
+             "//rsc_order[starts-with(@id, 'quickmig-hold-')] | "
              "//nvpair[@name='terminate' or @name='is-managed' or "
              "@name='maintenance' or @name='quickmig-vault-mover']")
-UNMANAGED = ("//primitive[@id=$id]//nvpair["
-             "@name='is-managed' or @name='maintenance']")
 # It keeps no VM down, and expires if its command was killed or timed out.
 STOP_ACTION = "//*[contains(@id, '-reboot-shutdown')]"
 STOP_ACTION_LASTS = 900
@@ -35,8 +35,6 @@ class Availability:
         self.world, self.kernel, self.cib = world, world.kernel, world.cib
         self.active = False
         self.mixed = False              # an older release keeps no time limits
-        self.may_boot = set()           # VMs
-        self.asked_off = set()          # VMs, since their last boot
         self.have_defaults = set()      # VMs from quickmig protect
         self.commands = []              # their arguments, while they run
         self.all_succeeded = True
@@ -49,6 +47,8 @@ class Availability:
             self.kernel.start(self.limit(
                 self.strands_a_guest, node, STORAGE_FAILOVER,
                 "keeps a guest without storage"))
+        if not self.mixed:
+            self.kernel.start(self.limit_outages())
 
     def limit(self, is_bad, node, seconds, text):
         since = self.kernel.now
@@ -57,6 +57,34 @@ class Availability:
             if not is_bad(node):
                 since = self.kernel.now
         raise Failure(f"{node.name} {text} for {seconds} s")
+
+    def limit_outages(self):
+        since = {}
+        while True:
+            since = {vm: since.get(vm, self.kernel.now) for vm in self.due()}
+            for vm, time in since.items():
+                if self.kernel.now - time > RECOVERY:
+                    raise Failure(f"{vm} could run, but is down for "
+                                  f"{RECOVERY} s")
+            yield 2
+
+    def expect_failover(self, vm):
+        def is_undisturbed():
+            return not self.is_retried(vm) and not any(
+                node.up and (not self.works(node) or self.is_leaving(node))
+                for node in self.world.nodes.values())
+
+        def task():
+            since = self.kernel.now
+            while self.kernel.now - since <= FAILOVER_BEGINS:
+                yield 1
+                if self.copies(vm):
+                    return
+                if not (self.could_run(vm) and is_undisturbed()):
+                    since = self.kernel.now
+            raise Failure(f"{vm} does not fail over for {FAILOVER_BEGINS} s")
+        if self.active and not self.mixed:
+            self.kernel.start(task())
 
     # --- the state of the cluster ---
 
@@ -72,6 +100,49 @@ class Availability:
         return self.is_protected(vm) and not self.cib.root.xpath(
             "//primitive[@id=$id]/meta_attributes[not(rule)]/"
             "nvpair[@name='target-role' and @value='Stopped']", id=vm)
+
+    def is_retried(self, vm):
+        """Its start has failed, so it is tried again with a back-off."""
+        return any(name.startswith(f"fail-count-{vm}#start")
+                   for _, name in self.cib.attributes)
+
+    def copies(self, vm):
+        return [qemu for node in self.world.nodes
+                if (qemu := self.world.qemu(vm, node))]
+
+    def works(self, node):
+        return (node.up and not node.cut and
+                self.world.libvirt[node.name].state == "start")
+
+    def has_capacity(self, node, vm):
+        def use(owner):
+            return collections.Counter({
+                pair.get("name"): int(pair.get("value"))
+                for pair in self.cib.root.xpath(f"//{owner}/utilization/*")})
+        if not self.cib.root.xpath("//nvpair[@name='placement-strategy' and "
+                                   "@value!='default']"):
+            return True
+        guests = {vm, *(qemu.name for qemu in
+                        self.world.libvirt[node.name].active.values())}
+        return sum((use(f"primitive[@id='{name}']") for name in guests),
+                   collections.Counter()) <= use(f"node[@id='{node.id}']")
+
+    def could_host(self, node, vm):
+        return (self.works(node) and not self.standby(node) and
+                not self.is_leaving(node) and self.has_capacity(node, vm) and
+                node.name not in self.world.guest(vm).broken_on and
+                not self.cib.root.xpath(
+                    "//rsc_location[@rsc=$vm and @node=$node and "
+                    "@score='-INFINITY']", vm=vm, node=node.name))
+
+    def could_run(self, vm):
+        """A live node that cannot tell what became of the guest keeps it."""
+        nodes = self.world.nodes.values()
+        return (self.is_wanted(vm) and self.world.corosync.quorate() and
+                any(self.could_host(node, vm) for node in nodes) and
+                not any(node.up and not self.works(node) and (
+                    self.world.qemu(vm, node.name) or
+                    owner_of(vm) == node.id) for node in nodes))
 
     def standby(self, node):
         return self.cib.root.xpath(
@@ -102,64 +173,19 @@ class Availability:
     def strands_a_guest(self, node):
         guests = [q.guest for q in
                   self.world.libvirt[node.name].active.values()]
+        others = [n for n in self.world.nodes.values() if n is not node]
         return (node.cut and guests and self.survives_loss(node) and
                 all(self.is_wanted(g.name) and self.fails_over(g.name) and
                     not g.broken_on for g in guests) and
-                sum(n.cut and n.up for n in self.world.nodes.values()) == 1 and
-                any(n.up and not n.cut and not self.standby(n)
-                    for n in self.world.nodes.values()))
+                all(self.works(n) for n in others if n.up) and
+                all(any(self.could_host(n, g.name) for n in others)
+                    for g in guests))
 
-    # --- what happens ---
-
-    def killing(self, name):
-        host = self.world.libvirt.get(name)
-        vms = {q.name for q in host.active.values()} if host else {name}
-        self.may_boot |= vms
-        self.world.inbox.killed.update(vms | {name})
-
-    def fencing(self, node):
-        if self.active and node.up and not node.cut:
-            raise Failure(f"{node.name} is fenced without a cause")
-        if self.active and node.up and not (self.survives_loss(node) or
-                                            self.is_leaving(node)):
-            raise Failure(f"fencing {node.name} ends the quorum")
-        self.killing(node.name)
-
-    def leaving(self, node):
-        """Pacemaker does not stop what is unmanaged at that moment."""
-        for qemu in self.world.libvirt[node.name].active.values():
-            if not self.is_protected(qemu.name) or self.cib.root.xpath(
-                    UNMANAGED, id=qemu.name):
-                self.killing(qemu.name)
-
-    def stopping(self, vm, node, job):
-        """A node that shuts down without storage cannot save its guests."""
-        def holds_up_failover():
-            return (self.kernel.now - node.cut_at >= LAST_STOP_YIELDS and
-                    any(map(self.is_unclean, self.world.nodes.values())))
-        yield job.ended, LAST_STOP_WAITS
-        if node.cut and self.is_leaving(node) and (not job.ended() or
-                                                   holds_up_failover()):
-            self.killing(vm)
-
-    def booting(self, guest):
-        if self.active and guest.boots and guest.name not in self.may_boot:
-            raise Failure(f"{guest.name} loses its memory without a cause")
-        if guest.boots and guest.name not in self.asked_off:
-            self.world.inbox.unplanned[guest.name] += 1
-        if not any(argv[1] in COLD_COMMANDS and guest.name in argv
-                   for argv in self.commands):
-            self.may_boot.discard(guest.name)
-            self.asked_off.discard(guest.name)
+    # --- commands ---
 
     @contextlib.contextmanager
     def command(self, argv, job):
         verb, subject = (*argv, "", "")[1:3]
-        if verb in COLD_COMMANDS:
-            self.may_boot.add(subject)
-            self.asked_off.add(subject)
-        if verb == "poweroff" and (guest := self.world.guests.get(subject)):
-            guest.killed.append(guest.latest)
         if verb == "protect":
             self.have_defaults.add(subject)
         self.commands.append(argv)
@@ -174,9 +200,14 @@ class Availability:
 
     # --- after the last fault ---
 
-    def down(self):
+    def due(self):
         return [vm for vm in self.world.vms
-                if self.is_wanted(vm) and not self.world.guest(vm).place()]
+                if not self.world.guest(vm).place() and self.could_run(vm)]
+
+    def await_starts(self):
+        """With the faults that are left.  limit_outages() is the deadline."""
+        while not self.mixed and self.due():
+            yield 2
 
     def leftovers(self, age=math.inf):
         """Those that must be gone, so long after the recovery."""
@@ -200,12 +231,12 @@ class Availability:
             now = self.kernel.now
             if self.commands:
                 began = running = now
-            elif (self.down() or not self.world.controller.idle() or
+            elif (self.due() or not self.world.controller.idle() or
                   not all(node.up for node in self.world.nodes.values())):
                 running = now
             elif not self.leftovers():
                 return
             if running - began > RECOVERY:
-                raise Failure(f"no recovery of {self.down()}")
+                raise Failure(f"no recovery of {self.due()}")
             if left := self.leftovers(now - running):
                 raise Failure(f"left in the CIB: {left}")

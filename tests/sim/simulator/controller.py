@@ -49,7 +49,7 @@ class Controller:
         self.set_membership(node, in_ccm="false", crmd="offline", join="down")
 
     def fence(self, node):
-        self.world.availability.fencing(node)
+        self.world.excuses.fencing(node)
         self.world.power_off(node)
         self.fencing.add(node)
         yield FENCE_TIME
@@ -60,6 +60,7 @@ class Controller:
         self.world.event(f"{node.name} is fenced")
 
     def shut_down(self, node):
+        self.world.excuses.shutting_down(node)
         self.world.power_off(node)
         self.set_membership(node, expected="down")
         self.world.event(f"{node.name} leaves")
@@ -72,6 +73,7 @@ class Controller:
             self.transitions += 1
             self.cib.changed, self.active = False, True
             self.world.counts["runs"] += 1
+            self.world.excuses.scheduling()
             code, errors, graph = self.cib.read_with(SCHEDULER)
             if code != 0:
                 raise Failure(f"crm_simulate: {errors}")

@@ -154,7 +154,7 @@ class Executor:
             f"OCF_RESOURCE_INSTANCE={action.resource}",
             f"{DIR}/bin/ocf/{action.primitive['type']}", action.name])
         if action.is_vm and action.name == "stop":
-            self.world.kernel.start(self.world.availability.stopping(
+            self.world.kernel.start(self.world.excuses.stopping(
                 action.resource, self.node, job))
         yield job.ended, int(action.meta("timeout")) / 1000
         self.busy.discard(action.resource)

@@ -57,8 +57,10 @@ class Guest:
                           f"{qemu.node.name}")
         if not qemu.has_run:
             if qemu.memory is None:
-                self.world.availability.booting(self)
+                self.world.excuses.booting(self)
                 self.boots += 1
+            else:
+                self.world.excuses.resuming(self)
             self.tell("boots" if qemu.memory is None else "resumes", qemu)
         self.runs_in, qemu.has_run, qemu.copied = qemu, True, False
         self.latest = qemu

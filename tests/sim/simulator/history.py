@@ -5,6 +5,7 @@
 Every step is valid in every state, so any of them can be left out.
 """
 import dataclasses
+import math
 import random
 import re
 
@@ -23,6 +24,9 @@ KINDS = (
     (1, "leave {node}; wait 20; boot {node}; leave {other}", "boot {other}"),
     (2, "cut {node}", "reconnect {node}"),
     (1, "cut {nodes}", "reconnect {nodes}"),
+    (2, "daemon {node} stop", "daemon {node} start"),
+    (1, "daemon {node} freeze", "daemon {node} start"),
+    (2, "clock {node} {offset}", "clock {node} 0"),
     (2, "kill {vm}", None),
     (1, "break {vm}; kill {vm}", "repair {vm}"),
     (1, "break {vm} {node}", "repair {vm}"),
@@ -41,6 +45,8 @@ KINDS = (
      "{node}: quickmig protect {new} --vault /run/shared/{new} &", None),
 )
 LONG_OUTAGE = 200               # seconds: enough for a failover
+OFFSETS = -7200, -90, -3, 3, 90, 7200   # of a clock, seconds
+STRATEGIES = None, None, "utilization", "balanced", "minimal"
 
 
 def set_up(rng, nodes, vms, release):
@@ -52,6 +58,17 @@ def set_up(rng, nodes, vms, release):
         if vm == vms[0] or rng.random() < 0.1:
             yield f"grow {vm} 4"
             yield f"slow {vm} 50"
+
+
+def limit_capacity(rng, nodes, vms):
+    """Each VM has one CPU.  All of them fit, but maybe not after a failure."""
+    if strategy := rng.choice(STRATEGIES):
+        cpus = math.ceil(len(vms) / len(nodes)) + rng.choice((0, 1, len(vms)))
+        for node in nodes:
+            yield (f"n1: crm_attribute --node {node} --utilization --name cpu "
+                   f"--update {cpus}")
+        yield ("n1: crm_attribute --name placement-strategy --update " +
+               strategy)
 
 
 def actions(rng, nodes, vms):
@@ -67,11 +84,13 @@ def actions(rng, nodes, vms):
             vm = rng.choice([vm, *vms])
             names = dict(at="{at}", node=rng.choice(up), vm=vm,
                          other=rng.choice(up), slow=vms[0],
-                         nodes=" ".join(nodes), new=f"new{i}")
+                         nodes=" ".join(nodes), new=f"new{i}",
+                         offset=rng.choice(OFFSETS))
             step = step.format(**names)
             endings += [ending.format(**names)] if ending else []
         yield from step.format(at=rng.choice(up)).split("; ")
-        if step.startswith("cut") and rng.random() < 0.25:
+        if re.match(r"cut|daemon \S+ (stop|freeze)", step) and (
+                rng.random() < 0.25):
             yield f"wait {LONG_OUTAGE}"
         elif pause := rng.choice(PAUSES):
             yield f"wait {pause}"
@@ -82,7 +101,8 @@ def generate(seed, release=""):
     nodes = [f"n{i + 1}" for i in range(rng.choice((2, 2, 3, 3, 3, 4, 5)))]
     vms = [f"vm{i + 1}" for i in range(rng.choice((3, 3, 3, 4, 4, 6, 12)))]
     lines = [*set_up(rng, nodes, vms, release), "subscribe", "unattended",
-             *actions(rng, nodes, vms), "recover"]
+             *limit_capacity(rng, nodes, vms), *actions(rng, nodes, vms),
+             "recover"]
     return Scenario(f"random/seed-{seed}", steps=[
         Step(f"step {i + 1}", line.split()) for i, line in enumerate(lines)])
 

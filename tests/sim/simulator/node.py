@@ -13,6 +13,7 @@ from .kernel import DIR, SHARED
 SOURCE = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("QM_BUILD", SOURCE / "build")).resolve()
 OWN = "/run/node"               # where a node sees its directory
+UNNOTICED = 5                   # seconds with storage, between two checks
 TOOLS = ("quickmig-pcmk attrd_updater cibadmin crm_attribute crm_diff crm_mon "
          "crm_resource crm_simulate corosync-quorumtool sendmail").split()
 PROGRAMS = {
@@ -99,7 +100,8 @@ class Node:
         self.jobs = []
         self.alarms = {}
         self.cut = False                # off the shared storage
-        self.cut_at = 0
+        self.cut_at = self.reconnected_at = 0
+        self.troubled_since = 0         # the first of cuts in quick succession
         self.has_locks = True           # its mount of that
         self.queued = {}                # writes meanwhile; Guest: its Qemu
 
@@ -153,8 +155,12 @@ class Node:
 
     def set_cut(self, cut):
         """The file makes shim/files.c report this node's calls."""
-        if not self.cut:
+        if cut and not self.cut:
             self.cut_at = self.kernel.now
+            if self.cut_at - self.reconnected_at > UNNOTICED:
+                self.troubled_since = self.cut_at
+        if self.cut and not cut:
+            self.reconnected_at = self.kernel.now
         self.cut = cut
         (self.directory / "cut").touch()
         if not cut:

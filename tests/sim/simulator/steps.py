@@ -101,7 +101,8 @@ class Steps:
     def command(self, node, *argv):
         job = self.world.nodes[node].spawn(
             [word.replace("$SRC", str(SOURCE)) for word in argv])
-        with self.world.availability.command(argv, job):
+        with (self.world.excuses.command(argv, job),
+              self.world.availability.command(argv, job)):
             yield job.ended, COMMAND_LIMIT
         self.code, self.output = job.code, job.output()
         self.world.log(f"it exits with {job.code}: "
@@ -145,8 +146,6 @@ class Steps:
         xml = Path(SHARED, f"{name}.xml").read_text()
         host.virDomainDefineXML(None, xml)
         yield from host.virDomainCreateXML(None, xml, 0)
-        if self.world.availability.is_leaving(self.world.nodes[node]):
-            self.world.availability.killing(name)
         self.world.events.clear()
 
     def do_domains(self, count, node):
@@ -198,10 +197,11 @@ class Steps:
         yield float(seconds)
 
     def do_kill(self, name):
-        self.world.availability.killing(name)
         if name in self.world.nodes:
+            self.world.excuses.losing(self.world.nodes[name])
             self.world.power_off(self.world.nodes[name])
         elif qemu := self.world.guest(name).runs_in:
+            self.world.excuses.killing(qemu)
             qemu.guest.killed.append(qemu)
             qemu.process.kill()
 
@@ -221,7 +221,6 @@ class Steps:
 
     def do_leave(self, name):
         if self.world.nodes[name].up:
-            self.world.availability.leaving(self.world.nodes[name])
             self.cib.set_attribute(self.world.nodes[name], "shutdown",
                                    str(int(self.world.kernel.wall)))
 
@@ -263,11 +262,13 @@ class Steps:
 
     def do_recover(self):
         world = self.world
+        yield from world.availability.await_starts()
         self.do_reconnect(*world.nodes)
         for name in world.nodes:
             self.do_daemon(name, "start")
         for name in world.vms:
             self.do_repair(name)
+        yield from world.availability.await_starts()
         if world.availability.mixed:    # it does not retry every failure
             yield from world.availability.restore_nodes()
             yield from self.command("n1", "crm_resource", "--cleanup")

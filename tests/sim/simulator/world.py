@@ -13,6 +13,7 @@ from .availability import Availability
 from .cib import Cib
 from .controller import Controller
 from .corosync import Corosync
+from .excuses import Excuses
 from .faults import Faults, error_for
 from .guest import Guest
 from .inbox import Inbox
@@ -65,6 +66,7 @@ class World:
         self.tools = Tools(self)
         self.faults = Faults(self)
         self.availability = Availability(self)
+        self.excuses = Excuses(self)
         self.inbox = Inbox(self)
 
     def close(self):
