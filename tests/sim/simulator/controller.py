@@ -107,10 +107,12 @@ class Controller:
             if not ready:
                 count = len(running)
                 yield lambda: len(running) != count
-        if synapses and not self.cib.changed:
-            raise Failure("the transition stalls at " + " ".join(
-                s.find("action_set")[0].get("operation_key")
-                for s in synapses))
+        # With a placement-strategy, a graph has a pseudo-action for each node,
+        # even if that waits for a stop that cannot run.
+        keys = [s.find("action_set")[0].get("operation_key") for s in synapses]
+        left = [key for key in keys if not key.startswith("load_stopped_")]
+        if left and not self.cib.changed:
+            raise Failure(f"the transition stalls at {' '.join(left)}")
 
     def perform(self, element):
         if element.tag == "pseudo_event":
