@@ -140,7 +140,8 @@ class Excuses:
             return
         for pair in self.cib.root[0].xpath(f".//{UNMANAGES}"):
             owner = pair.getparent().getparent()
-            if owner.get("id") not in self.named:
+            if not (owner.tag == "primitive" and
+                    self.named & {owner.get("id"), "--all"}):
                 self.fail(f"{owner.get('id') or 'every VM'} is unmanaged, but "
                           "no command has named it")
 
