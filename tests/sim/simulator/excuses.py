@@ -6,6 +6,7 @@ doc/internals/excuses.md lists every cause that is accepted here.  They are
 checked from the step "unattended" on.
 """
 import contextlib
+import re
 
 from .kernel import Failure
 from .record import OFF, RESTORING, SAVED, read_record
@@ -120,7 +121,7 @@ class Excuses:
         verb, vm = (*argv, "", "")[1:3]
         guest = self.world.guests.get(vm)
         boots = guest and guest.boots
-        self.named.update(" ".join(argv).split())
+        self.named.update(re.findall(r"[\w.-]+", " ".join(argv)))
         if verb in COLD_COMMANDS:
             self.asked_off.add(vm)
         if verb == "poweroff" and guest:
