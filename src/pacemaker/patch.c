@@ -186,6 +186,9 @@ qm__cib_patch(const char *before, const char *after, int64_t admin_epoch,
 
     if (!make_patch(before, after, qm__deadline_in(CALL), &patch, error))
         return false;
+    /* They differ only in layout.  cibadmin rejects an empty patch. */
+    if (*g_strstrip(patch) == '\0')
+        return true;
     deadline = qm__deadline_in(CALL);
     if (send_patch(NULL, patch, &from, deadline, &why))
         return true;

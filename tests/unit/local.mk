@@ -845,6 +845,10 @@ check_PROGRAMS += tests/unit/backup_cluster_test
 TESTS += tests/unit/backup_cluster_test
 tests_unit_backup_cluster_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/draft_commit_test
+TESTS += tests/unit/draft_commit_test
+tests_unit_draft_commit_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/backup_test
 TESTS += tests/unit/backup_test
 tests_unit_backup_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

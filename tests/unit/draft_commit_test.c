@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * An edit that leaves the configuration as it was, with the real crm_diff.
+ */
+#include "config.h"
+#include "unit.h"
+#include "models.h"
+#include "pacemaker/edit/draft.h"
+
+#define CIB                                                                    \
+    "<cib admin_epoch='0' epoch='1' num_updates='0'>\n <configuration>\n"      \
+    "  <constraints>\n"                                                        \
+    "   <rsc_location id='home' rsc='db' node='n1' score='500'/>\n"            \
+    "  </constraints>\n </configuration>\n <status/>\n</cib>"
+
+static void
+the_same_constraint_again_is_not_sent(void **state)
+{
+    g_autofree char *tool = g_find_program_in_path("crm_diff");
+    g_autoptr(qm_draft) d = qm__draft_new(cib_of(CIB));
+
+    if (tool == NULL)
+        skip();
+    qm__draft_locate(d, "home", "db", "n1", "500");
+    CHECK_OK(qm__draft_commit(d, &err));
+    qm__draft_locate(d, "home", "db", "n2", "500");
+    assert_false(qm__draft_commit(d, NULL));
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_same_constraint_again_is_not_sent),
+    };
+    g_autofree char *path =
+        g_strconcat(g_getenv("PATH"), ":/usr/sbin:/sbin", NULL);
+
+    g_setenv("PATH", path, TRUE);
+    g_setenv("CIB_file", "/nonexistent", TRUE); /* so cibadmin fails */
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
