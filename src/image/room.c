@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <glib.h>
 #include "room.h"
 
 #define HEADERS                                                                \
@@ -24,4 +25,16 @@ uint64_t
 qm__room_to_move_live(uint64_t memory)
 {
     return room_for(memory, 2);
+}
+
+char *
+qm__room_why_not_live(uint64_t capacity, uint64_t memory)
+{
+    uint64_t need = qm__room_to_move_live(memory);
+
+    if (capacity >= need)
+        return NULL;
+    return g_strdup_printf("the vault has space for %" G_GUINT64_FORMAT
+                           " MiB, a live save needs %" G_GUINT64_FORMAT " MiB",
+                           capacity >> 20, need >> 20);
 }

@@ -17,5 +17,8 @@ uint64_t qm__room_to_save(uint64_t memory);
 /* The same for one that runs on while it is moved: all that was copied may have
  * to be copied once more. */
 uint64_t qm__room_to_move_live(uint64_t memory);
+/* Why an image area of @capacity bytes is too small for that; NULL: it is not.
+ * The caller frees. */
+char *qm__room_why_not_live(uint64_t capacity, uint64_t memory);
 
 #endif

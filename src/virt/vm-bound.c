@@ -45,12 +45,39 @@ run_ask_network(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
     return true;
 }
 
+char *
+qm__vm_blocker(qm_vm *vm, int64_t deadline)
+{
+    static const qm__vm_op op = {"querying its QEMU", run_ask_qemu,
+                                 QM_CALL_IF_DOMAIN};
+    char *why = NULL;
+
+    /* It fails for a VM that is off. */
+    (void) qm__vm_query(vm, &op, NULL, deadline, &why, NULL, NULL);
+    return why;
+}
+
+bool
+qm__vm_why_paused(qm_vm *vm, const qm_domxml *dom, int64_t deadline,
+                  char **ret_why, GError **error)
+{
+    qm_vm_state state;
+
+    *ret_why = NULL;
+    if (!qm__vm_get_state(vm, deadline, &state, error))
+        return false;
+    if (state != QM_VM_RUNNING) {
+        *ret_why = g_strdup("the guest is paused");
+        return true;
+    }
+    return qm__vm_check_live(vm, g_strcmp0(dom->type, "kvm") != 0, deadline,
+                             ret_why, error);
+}
+
 bool
 qm__ask_bound(const char *uri, qm_domxml *dom, int64_t deadline)
 {
     static const qm__vm_op network = {"reading a network", run_ask_network, 0};
-    static const qm__vm_op qemu = {"querying its QEMU", run_ask_qemu,
-                                   QM_CALL_IF_DOMAIN};
     g_autoptr(qm_vm) vm = NULL;
     char *why = NULL;
 
@@ -58,8 +85,8 @@ qm__ask_bound(const char *uri, qm_domxml *dom, int64_t deadline)
         return false;
     for (char **n = dom->networks; n != NULL && *n != NULL && why == NULL; n++)
         (void) qm__vm_query(vm, &network, *n, deadline, &why, NULL, NULL);
-    if (why == NULL) /* it fails for a VM that is off */
-        (void) qm__vm_query(vm, &qemu, NULL, deadline, &why, NULL, NULL);
+    if (why == NULL)
+        why = qm__vm_blocker(vm, deadline);
     dom->bound = why;
     return why != NULL;
 }

@@ -8,6 +8,7 @@
 #include "base/cause.h"
 #include "base/fail.h"
 #include "transport.h"
+#include "virt/vm-bound.h"
 
 /* Time for copying, in quarters; then the guest is suspended. */
 #define LIVE_SHARE 3
@@ -16,17 +17,8 @@
 bool
 qm__transport_may_run(qm_engine *e, char **ret_why, GError **error)
 {
-    qm_vm_state state;
-
-    *ret_why = NULL;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
-        return false;
-    if (state != QM_VM_RUNNING) {
-        *ret_why = g_strdup("the guest is paused");
-        return true;
-    }
-    return qm__vm_check_live(e->vm, g_strcmp0(e->dom->type, "kvm") != 0,
-                             qm__engine_call(e, e->t.end), ret_why, error);
+    return qm__vm_why_paused(e->vm, e->dom, qm__engine_call(e, e->t.end),
+                             ret_why, error);
 }
 
 /* A stop has no choice, and mode=quick has made it. */

@@ -24,22 +24,6 @@ fits(const qm_engine *e, GError **error)
     return true;
 }
 
-/* A live save sends pages again that the guest has written meanwhile. */
-static bool
-has_room(const qm_engine *e, char **ret_why)
-{
-    uint64_t have = qm_vault_get_info(e->vault)->image_capacity;
-    uint64_t need = qm__room_to_move_live(e->dom->memory);
-
-    if (have >= need)
-        return true;
-    *ret_why =
-        g_strdup_printf("the vault has space for %" G_GUINT64_FORMAT
-                        " MiB, a live save needs %" G_GUINT64_FORMAT " MiB",
-                        have >> 20, need >> 20);
-    return false;
-}
-
 static bool
 choose(qm_engine *e, const qm_node *target, GError **error)
 {
@@ -49,11 +33,12 @@ choose(qm_engine *e, const qm_node *target, GError **error)
     if (!fits(e, error) || !qm__transport_may_run(e, &why, error))
         return false;
     if (why == NULL) {
-        e->copy = QM_COPY_ONCE;
-        if (e->params.mode == QM_MODE_QUICK)
-            why = g_strdup("mode=quick");
-        else if (has_room(e, &why))
-            e->copy = QM_COPY_LIVE;
+        why = e->params.mode == QM_MODE_QUICK
+                  ? g_strdup("mode=quick")
+                  : qm__room_why_not_live(
+                        qm_vault_get_info(e->vault)->image_capacity,
+                        e->dom->memory);
+        e->copy = why == NULL ? QM_COPY_LIVE : QM_COPY_ONCE;
     }
     if (e->precopy && e->copy != QM_COPY_LIVE)
         return qm__fail(error, QM_ERROR_REFUSED, "%s", why);
