@@ -87,7 +87,7 @@ qm__rating_rules_parse(const char *policy, const char *weights,
 
 /* @used: per cent of what there is, with the VM on it. */
 static unsigned
-score(double used, qm_policy policy)
+score(double used, qm_rating_policy policy)
 {
     used = CLAMP(used, 0, 100);
     if (policy == QM_POLICY_BALANCE)
@@ -98,7 +98,8 @@ score(double used, qm_policy policy)
 }
 
 static unsigned
-rate_cpu(const qm_node_facts *f, const qm_needs *n, bool here, qm_policy policy)
+rate_cpu(const qm_node_facts *f, const qm_needs *n, bool here,
+         qm_rating_policy policy)
 {
     double used = f->load;
 
@@ -111,7 +112,7 @@ rate_cpu(const qm_node_facts *f, const qm_needs *n, bool here, qm_policy policy)
 
 static unsigned
 rate_memory(const qm_node_facts *f, const qm_needs *n, bool here,
-            qm_policy policy)
+            qm_rating_policy policy)
 {
     double left = (double) f->memory_free;
 
@@ -135,7 +136,7 @@ rate_disk(const qm_node_facts *f)
 }
 
 static unsigned
-rate_network(const qm_node_facts *f, qm_policy policy)
+rate_network(const qm_node_facts *f, qm_rating_policy policy)
 {
     if (f->link_mbs == 0)
         return UNKNOWN;

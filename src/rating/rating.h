@@ -14,10 +14,10 @@ enum { QM_PART_CPU, QM_PART_MEMORY, QM_PART_DISK, QM_PART_NETWORK, QM_PARTS };
 typedef enum {
     QM_POLICY_BALANCE,    /* where most is left */
     QM_POLICY_CONSOLIDATE /* where least is left, as long as it fits well */
-} qm_policy;
+} qm_rating_policy;
 
 typedef struct {
-    qm_policy policy;
+    qm_rating_policy policy;
     unsigned weights[QM_PARTS]; /* all 0: not allowed */
 } qm_rating_rules;
 

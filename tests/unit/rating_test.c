@@ -20,7 +20,7 @@ typedef struct {
     const char *what;
     qm_node_facts facts;
     bool here;
-    qm_policy policy;
+    qm_rating_policy policy;
     unsigned cpu, memory, disk, network, all, stars;
 } row;
 
