@@ -36,7 +36,12 @@ print_plan(const cli_options *o, const qm_node_plan *plan, cli_output *out)
 
         g_string_append_printf(out->text, "%s\n", text);
     }
-    if (plan->effects->len == 0)
+    QM_EACH_ITEM (const qm_planned_move, m, plan->moves)
+        if (m->to == NULL &&
+            qm__effects_last(plan->effects, m->resource) == NULL)
+            g_string_append_printf(out->text, "%s would not be able to move\n",
+                                   m->resource);
+    if (out->text->len == 0)
         g_string_append(out->text, "no resource would be affected\n");
 }
 

@@ -34,6 +34,7 @@ verdict(const qm_node_rating *h)
 {
     bool unverified =
         h->rehearsal != NULL && !qm__rehearsal_is_ready(h->rehearsal);
+    GString *text;
 
     if (h->obstacle != NULL)
         return g_strdup(h->obstacle);
@@ -41,8 +42,16 @@ verdict(const qm_node_rating *h)
         return g_strdup("runs here");
     if (!h->next && h->facts == NULL)
         return g_strdup("not known: is quickmigd running there?");
-    return g_strconcat(h->next ? "yes, first choice" : "yes",
-                       unverified ? " (not verified)" : "", NULL);
+    text = g_string_new(h->next ? "yes, first choice" : "yes");
+    if (unverified)
+        g_string_append(text, " (not verified)");
+    QM_EACH_IN (const qm_effect, e, h->effects) {
+        g_autofree char *effect = qm__effect_text(e);
+
+        if (e->impact == QM_IMPACT_SIDE)
+            g_string_append_printf(text, "; %s", effect);
+    }
+    return g_string_free(text, FALSE);
 }
 
 static void
@@ -58,7 +67,8 @@ print_host(cli_table *t, const qm_node_rating *h)
     g_autofree char *free_memory = h->facts != NULL
                                        ? qm__bytes(h->facts->memory_free << 20)
                                        : g_strdup("-");
-    g_autofree char *pause = qm__duration(h->pause_us);
+    g_autofree char *pause =
+        h->reboot ? g_strdup("reboot") : qm__duration(h->pause_us);
     g_autofree char *rehearsal =
         h->rehearsal != NULL ? cli_rehearsal_text(h->rehearsal) : g_strdup("-");
     g_autofree char *may_run = verdict(h);
@@ -110,6 +120,7 @@ print_simulated(JsonBuilder *b, const qm_node_rating *h)
     cli_json_bool(b, "can_move", h->can_move);
     cli_json_bool(b, "can_force", h->can_force);
     cli_json_bool(b, "can_fail_over", h->can_fail_over);
+    cli_json_bool(b, "reboot", h->reboot);
     cli_effects_json(b, "effects", h->effects);
     cli_rehearsal_json(b, h->rehearsal);
 }

@@ -38,16 +38,22 @@ print_script(const qm_move_plan *p, GString *out)
 static const char *
 mode_text(const qm_move_plan *p)
 {
-    if (p->survey.steps != NULL)
-        return "saved, then moved with its storage, then restored";
-    if (p->forecast.quick)
-        return "quick: the resource says so";
+    if (p->forecast.method == QM_METHOD_SAVE)
+        return p->survey.steps != NULL
+                   ? "saved, then moved with its storage, then restored"
+                   : "saved, then restored";
+    if (p->forecast.method == QM_METHOD_PAUSED)
+        return p->survey.transport->uses_image
+                   ? "quick, paused for the whole copy"
+                   : "direct, paused for the whole copy";
+    if (p->forecast.method != QM_METHOD_LIVE)
+        return qm__method_name(p->forecast.method);
     if (qm__params_need_uri(qm__vm_params(p->survey.target)))
-        return "direct: the resource says so";
+        return "direct: as requested";
     if (!p->survey.transport->uses_image)
         return "direct, or else through the vault";
     if (g_strcmp0(p->survey.mode, "live") == 0)
-        return "live: the resource says so; quick where QEMU cannot";
+        return "live: as requested; quick where QEMU cannot";
     return "auto: live where QEMU can, else quick";
 }
 
@@ -133,14 +139,14 @@ print_pause(const qm_move_plan *p, GString *out)
     g_autofree char *restore = qm__duration(f->restore_us);
     g_autofree char *storage = p->survey.steps != NULL ? storage_text(p) : NULL;
 
-    if (storage != NULL) {
-        g_string_append_printf(out,
-                               "  pause:    %s: save %s, %s, restore %s (%s)\n"
-                               "  storage:  moves with it\n",
-                               pause, save, storage, restore,
-                               p->survey.pause_us == 0
-                                   ? "a guess: it was never moved"
-                                   : "as measured last");
+    if (f->method == QM_METHOD_SAVE) {
+        g_string_append_printf(
+            out, "  pause:    %s: save %s, %s%srestore %s (%s)\n%s", pause,
+            save, storage != NULL ? storage : "", storage != NULL ? ", " : "",
+            restore,
+            p->survey.pause_us == 0 ? "a guess: it was never moved"
+                                    : "as measured last",
+            storage != NULL ? "  storage:  moves with it\n" : "");
         return;
     }
     g_string_append_printf(
@@ -150,10 +156,12 @@ print_pause(const qm_move_plan *p, GString *out)
         pause,
         f->diverges
             ? "the copy would not converge: on_downtime_exceeded applies"
-        : f->throttle > 0         ? "with the guest throttled"
-        : p->survey.pause_us == 0 ? "a guess: it was never moved"
-        : f->quick                ? "its last move's, at this rate"
-                                  : "as in its last move",
+        : f->restores_later             ? "the destination has no quickmigd"
+        : f->method == QM_METHOD_PAUSED ? "the whole copy"
+        : f->throttle > 0               ? "with the guest throttled"
+        : p->survey.pause_us == 0       ? "a guess: it was never moved"
+        : f->method == QM_METHOD_QUICK  ? "its last move's, at this rate"
+                                        : "as in its last move",
         p->survey.transport->uses_image ? "through" : "ownership by",
         p->survey.target->vault);
 }
@@ -175,12 +183,23 @@ print_load(const qm_move_plan *p, GString *out)
 }
 
 static void
-print_text(const qm_move_plan *p, GString *out)
+print_copy(const qm_move_plan *p, GString *out)
 {
     const qm_forecast *f = &p->forecast;
     g_autofree char *bytes = qm__bytes(f->bytes);
     g_autofree char *took = qm__duration(f->took_us);
     g_autofree char *rate = qm__speed(f->rate, QM_S);
+
+    g_string_append_printf(out, "  copy:     %s in %s, at %s (%s)\n", bytes,
+                           took, rate, origin(f));
+    print_load(p, out);
+    print_pause(p, out);
+}
+
+static void
+print_text(const qm_move_plan *p, GString *out)
+{
+    const qm_forecast *f = &p->forecast;
 
     g_string_append_printf(
         out, "%s: %s -> %s\n", p->survey.info.name,
@@ -188,12 +207,13 @@ print_text(const qm_move_plan *p, GString *out)
     QM_EACH_ITEM (const qm_plan_check, c, p->checks)
         g_string_append_printf(out, "  %-6s %-9s %s\n", c->ok ? "ok" : "FAILED",
                                c->what, c->text);
-    g_string_append_printf(out,
-                           "  mode:     %s\n"
-                           "  copy:     %s in %s, at %s (%s)\n",
-                           mode_text(p), bytes, took, rate, origin(f));
-    print_load(p, out);
-    print_pause(p, out);
+    g_string_append_printf(out, "  mode:     %s%s%s\n", mode_text(p),
+                           f->why[0] != '\0' ? ": " : "", f->why);
+    if (f->method == QM_METHOD_REBOOT)
+        g_string_append(out, "  pause:    until it has booted; the guest "
+                             "loses its memory\n");
+    else
+        print_copy(p, out);
     print_rehearsal(p, out);
     print_others(p, out);
 }
@@ -202,7 +222,9 @@ print_text(const qm_move_plan *p, GString *out)
 static void
 print_parts(JsonBuilder *b, const qm_move_plan *p)
 {
-    if (!cli_json_object_if(b, "pause_parts", p->survey.steps != NULL))
+    if (!cli_json_object_if(b, "pause_parts",
+                            p->survey.steps != NULL &&
+                                p->forecast.method == QM_METHOD_SAVE))
         return;
     cli_json_number(b, "save_us", p->forecast.save_us);
     cli_json_number(b, "storage_us", p->forecast.storage_us);
@@ -241,6 +263,7 @@ print_json(const qm_move_plan *p, JsonBuilder *b)
     cli_json_bool(b, "measured", p->forecast.from != QM_FROM_NOTHING);
     cli_json_number(b, "expected_us", p->forecast.took_us);
     cli_json_number(b, "expected_pause_us", p->forecast.pause_us);
+    cli_json_string(b, "method", qm__method_name(p->forecast.method));
     cli_json_string(b, "transport", p->survey.transport->name);
     cli_json_number_if(b, "dirty_rate", p->survey.load.known,
                        (gint64) p->survey.load.dirty_rate);
@@ -275,7 +298,7 @@ cli_plan(const cli_options *o, cli_output *out, GError **error)
 {
     g_auto(qm_move_plan) p = {0};
 
-    if (!qm__op_plan(&o->op, o->args[0], o->args[1], &p, error))
+    if (!qm__op_plan(&o->op, o->args[0], o->args[1], NULL, &p, error))
         return false;
     if (o->json)
         print_json(&p, out->json);
@@ -292,7 +315,7 @@ cli_plan_confirm(const cli_options *o, const char *node, GError **error)
     g_autoptr(GString) text = g_string_new(NULL);
     g_auto(qm_move_plan) p = {0};
 
-    if (!qm__op_plan(&o->op, o->args[0], node, &p, error))
+    if (!qm__op_plan(&o->op, o->args[0], node, o->mode, &p, error))
         return false;
     print_text(&p, text);
     g_printerr("%s", qm__plain_lines(text->str));

@@ -26,6 +26,8 @@ cli_effects_json(JsonBuilder *b, const char *key, const GPtrArray *effects)
         cli_json_string(b, "to", e->to);
         cli_json_bool(b, "vm", e->vm);
         cli_json_bool(b, "harmful", e->impact == QM_IMPACT_HARMFUL);
+        cli_json_bool(b, "side_effect", e->impact == QM_IMPACT_SIDE);
+        cli_json_bool(b, "reboot", e->reboot != NULL);
         cli_json_string(b, "constraint", e->constraint);
         cli_json_string(b, "cause", e->cause);
         cli_json_string(b, "text", text);

@@ -201,6 +201,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/plan/hosts.h \
 	src/ops/plan/planning.c \
 	src/ops/plan/planning.h \
+	src/ops/plan/reboots.c \
+	src/ops/plan/reboots.h \
 	src/ops/protect/interrupted.c \
 	src/ops/protect/interrupted.h \
 	src/ops/protect/previous-params.c \

@@ -244,6 +244,15 @@ qm__effects_can_force(const GPtrArray *effects, const char *vm)
     return last == NULL || last->kind != QM_EFFECT_STAY;
 }
 
+bool
+qm__effects_migrate(const GPtrArray *effects, const char *vm)
+{
+    QM_EACH_IN (const qm_effect, e, effects)
+        if (e->kind != QM_EFFECT_OTHER && strcmp(e->resource, vm) == 0)
+            return e->kind == QM_EFFECT_MIGRATE;
+    return false;
+}
+
 typedef enum { HARMLESS, SIDE_EFFECTS, HARMFUL, IMPOSSIBLE } grade;
 
 static grade

@@ -57,6 +57,8 @@ qm__plan_best_move(const qm_planner *p, const qm_move_query *query,
                    char **ret_node, GPtrArray **ret_effects, GError **error);
 /* Would Pacemaker act on a move of @vm with these @effects at all? */
 bool qm__effects_can_force(const GPtrArray *effects, const char *vm);
+/* Would it migrate @vm, and not stop it? */
+bool qm__effects_migrate(const GPtrArray *effects, const char *vm);
 /* Adds to @kept those of @vms whose move's constraint must stay.  Without it,
  * the VM would leave its node or another resource would be interrupted. */
 bool qm__plan_release(const qm_planner *p, const GPtrArray *vms,

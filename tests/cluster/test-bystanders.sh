@@ -82,7 +82,7 @@ anti_colocation() {
     say "--- forced, on a terminal"
     on n1 script --quiet --return --command "quickmig drain n2 --force" \
         /dev/null <<<y >"$QM_LAB_DIR/out" || die "$(<"$QM_LAB_DIR/out")"
-    grep -zq 'a would be stopped on n1.*y/N.*safe to' "$QM_LAB_DIR/out" ||
+    grep -zq 'a will be stopped on n1.*y/N.*safe to' "$QM_LAB_DIR/out" ||
         die "not shown first: $(<"$QM_LAB_DIR/out")"
     [[ -z $(vm_node a) && $(vm_node b) == n1 ]] || die "not as it said"
     unconstrain

@@ -12,6 +12,7 @@
 #include "ops/diagnose/explain.h"
 #include "move-guard.h"
 #include "ops/plan/planning.h"
+#include "ops/plan/reboots.h"
 #include "ops/diagnose/share-status.h"
 #include "pacemaker/rest.h"
 #include "move-plan.h"
@@ -188,17 +189,18 @@ approve(qm_mover *v, GError **error)
     if (v->effects == NULL &&
         !simulate(v, v->request->only_migrate, &v->effects, error))
         return false;
+    qm__effects_find_reboots(v->ctx, v->effects, v->single);
     if (!qm__effects_can_force(v->effects, v->job.resource)) {
         g_autofree char *harm = qm__effects_harm(v->effects);
 
         v->result->outcome = QM_MOVE_IMPOSSIBLE;
         return qm__refuse(error, "%s: %s", what, harm);
     }
-    if (!qm__effects_accept(v->ctx, v->effects, v->request->force, what,
-                            error)) {
+    if (!qm__effects_accept(v->effects, v->request->force, what, error)) {
         v->result->outcome = QM_MOVE_HARMFUL;
         return false;
     }
+    qm__effects_announce(v->ctx, v->effects, false);
     QM_EACH_IN (qm_effect, e, v->effects)
         v->tied = v->tied || strcmp(e->resource, v->job.resource) != 0;
     return true;

@@ -11,6 +11,8 @@
 #include "image/room.h"
 #include "move-plan.h"
 #include "ops/diagnose/share-status.h"
+#include "ops/plan/reboots.h"
+#include "pacemaker/cib.h"
 
 static void add_check(qm_move_plan *p, const char *what, bool ok,
                       const char *format, ...) G_GNUC_PRINTF(4, 5);
@@ -33,6 +35,15 @@ free_check(gpointer c)
     g_free(((qm_plan_check *) c)->text);
 }
 
+static GArray *
+new_checks(void)
+{
+    GArray *checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
+
+    g_array_set_clear_func(checks, free_check);
+    return checks;
+}
+
 static guint
 failures(const qm_move_plan *p)
 {
@@ -44,33 +55,53 @@ failures(const qm_move_plan *p)
 }
 
 static bool
-check_pacemaker(qm_move_plan *p, GError **error)
+simulate(const qm_op_context *ctx, qm_move_plan *p, GError **error)
 {
     const qm_move_survey *l = &p->survey;
     const qm_move_query query = {.vm = l->target->resource, .node = p->target};
-    /* The effects include the destination's objection. */
-    bool unfit = qm__planner_unfit(l->planner, query.vm, p->target) != NULL;
-    guint failed = failures(p);
-    g_autofree char *harm = NULL;
-    const qm_effect *own;
 
     if (l->next_effects != NULL)
         p->effects = g_ptr_array_ref(l->next_effects);
     else if (!qm__plan_move(l->planner, &query, &p->effects, error))
         return false;
-    harm = qm__effects_harm(p->effects);
-    own = qm__effects_last(p->effects, query.vm);
+    qm__effects_find_reboots(ctx, p->effects, true);
+    return true;
+}
+
+/* What the agent would answer to migrate_to. */
+static void
+check_migration(qm_move_plan *p)
+{
+    g_autofree char *why = qm__move_survey_refusal(&p->survey, p->target);
+
+    if (why != NULL)
+        add_check(p, "mode", false, "%s", why);
+    else if (p->survey.dom->bound != NULL)
+        add_check(p, "mode", true, "in doubt: its migration may fail: %s",
+                  p->survey.dom->bound);
+}
+
+static void
+check_pacemaker(qm_move_plan *p)
+{
+    const qm_move_survey *l = &p->survey;
+    const char *vm = l->target->resource;
+    /* The effects include the destination's objection. */
+    bool unfit = qm__planner_unfit(l->planner, vm, p->target) != NULL;
+    guint failed = failures(p);
+    g_autofree char *harm = qm__effects_harm(p->effects);
+    const qm_effect *own = qm__effects_last(p->effects, vm);
+
     p->can_force = harm != NULL && failed <= (unfit ? 1 : 0) &&
-                   qm__effects_can_force(p->effects, query.vm);
+                   qm__effects_can_force(p->effects, vm);
     if (failed > 0 && (own == NULL || own->impact == QM_IMPACT_HARMFUL))
-        return true; /* another check has reported it */
+        return; /* another check has reported it */
     add_check(p, "pacemaker", harm == NULL, "%s",
               harm != NULL ? harm
               : own != NULL && own->kind == QM_EFFECT_MOVE
                   ? "no live migration: it is down between its stop here and "
                     "its start there"
                   : "would migrate it there");
-    return true;
 }
 
 static void
@@ -95,24 +126,20 @@ check_direct(qm_move_plan *p, const qm_params *params)
                   "quickmig on %s is too old for direct migration", p->target);
 }
 
-/* Can its memory get there?  @mode NULL: the resource's. */
+/* Can its memory get there? */
 static void
-check_transport(const qm_op_context *ctx, qm_move_plan *p, const char *mode)
+check_transport(const qm_op_context *ctx, qm_move_plan *p)
 {
     const qm_move_survey *l = &p->survey;
     const char *vm = l->target->resource;
     uint64_t room = l->info.image_capacity;
     uint64_t wanted = qm__room_to_save(l->needs->memory);
     g_autofree char *has = qm__bytes(room), *needs = qm__bytes(wanted);
-    qm_params params = *qm__vm_params(l->target);
-    bool imageless;
+    const qm_params *params = qm__vm_params(l->target);
+    bool imageless = !l->transport->uses_image;
 
-    if (mode != NULL)
-        (void) qm__mode_parse(mode,
-                              &params.mode); /* the caller has checked it */
-    imageless = !qm__params_transport(&params)->uses_image;
-    if (qm__params_need_uri(&params))
-        check_direct(p, &params);
+    if (qm__params_need_uri(params))
+        check_direct(p, params);
     if (room >= wanted || imageless ||
         (vm != NULL && qm__moves_by_booting(ctx, vm)))
         add_check(p, "vault", true, "%s for the saved state%s", has,
@@ -148,7 +175,7 @@ check_all(const qm_op_context *ctx, qm_move_plan *p)
               : g_strcmp0(p->target, l->where) == 0 ? "it runs there already"
               : told                                ? "it may run there"
                      : "nothing is known of it: is quickmigd running there?");
-    check_transport(ctx, p, NULL);
+    check_transport(ctx, p);
     if (l->target->resource != NULL &&
         !qm__require_file_server(ctx, l->target->resource, &stalled))
         add_check(p, "storage", false, "%s", stalled->message);
@@ -188,23 +215,38 @@ ask_for_load(const qm_move_survey *l)
 
 bool
 qm__op_plan(const qm_op_context *ctx, const char *vm, const char *node,
-            qm_move_plan *ret, GError **error)
+            const char *mode, qm_move_plan *ret, GError **error)
 {
     g_autoptr(qm_peer) asked = NULL;
 
-    ret->checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
-    g_array_set_clear_func(ret->checks, free_check);
+    ret->checks = new_checks();
     if (!qm__move_survey_read(ctx, vm, true, &ret->survey, error) ||
         !choose(ret, node, error))
         return false;
+    if (ret->survey.record.state == QM_STATE_RUNNING &&
+        ret->survey.planner != NULL && !simulate(ctx, ret, error))
+        return false;
+    qm__move_survey_set_mode(&ret->survey, mode);
+    qm__move_survey_query_qemu(ctx, &ret->survey);
     asked = ask_for_load(&ret->survey);
     check_all(ctx, ret);
-    if (ret->survey.record.state == QM_STATE_RUNNING &&
-        ret->survey.planner != NULL && !check_pacemaker(ret, error))
-        return false;
+    if (qm__effects_migrate(ret->effects, ret->survey.target->resource))
+        check_migration(ret);
+    if (ret->effects != NULL)
+        check_pacemaker(ret);
     ret->survey.load = qm__guest_load_receive(asked, ret->survey.info.uuid);
-    qm__forecast_move(&ret->survey, ret->target, &ret->forecast);
+    qm__forecast_move(&ret->survey, ret->target, ret->effects, &ret->forecast);
     ret->possible = failures(ret) == 0;
+    return true;
+}
+
+static bool
+refuse_if_failed(const qm_move_plan *p, const char *vm, GError **error)
+{
+    QM_EACH_ITEM (const qm_plan_check, c, p->checks)
+        if (!c->ok)
+            return qm__refuse(error, "%s stays on %s: %s: %s", vm,
+                              p->survey.where, c->what, c->text);
     return true;
 }
 
@@ -212,11 +254,9 @@ bool
 qm__move_plan_require(const qm_op_context *ctx, const char *vm,
                       const char *node, const char *mode, GError **error)
 {
-    g_auto(qm_move_plan) p = {.target = node};
+    g_auto(qm_move_plan) p = {.target = node, .checks = new_checks()};
     g_autoptr(GError) unreadable = NULL;
 
-    p.checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
-    g_array_set_clear_func(p.checks, free_check);
     /* It may be mounted only on a node that has no quickmigd. */
     if (!qm__move_survey_read(ctx, vm, false, &p.survey, &unreadable))
         return true;
@@ -225,11 +265,36 @@ qm__move_plan_require(const qm_op_context *ctx, const char *vm,
                           "%s cannot be moved now: it is %s; see "
                           "quickmig jobs",
                           vm, qm_state_name(p.survey.record.state));
-    check_transport(ctx, &p, mode);
-    QM_EACH_ITEM (const qm_plan_check, c, p.checks)
-        if (!c->ok)
-            return qm__refuse(error, "%s stays on %s: %s: %s", vm,
-                              p.survey.where, c->what, c->text);
+    qm__move_survey_set_mode(&p.survey, mode);
+    check_transport(ctx, &p);
+    return refuse_if_failed(&p, vm, error);
+}
+
+static bool
+check_effect(const qm_op_context *ctx, const qm_effect *e, GError **error)
+{
+    g_auto(qm_move_plan) p = {.target = e->to, .checks = new_checks()};
+
+    if (!qm__move_survey_read(ctx, e->resource, false, &p.survey, NULL) ||
+        !qm__same(p.survey.target->resource, e->resource) ||
+        p.survey.record.state != QM_STATE_RUNNING)
+        return true;
+    qm__move_survey_query_qemu(ctx, &p.survey);
+    check_transport(ctx, &p);
+    check_migration(&p);
+    return refuse_if_failed(&p, e->resource, error);
+}
+
+bool
+qm__migrations_require(const qm_op_context *ctx, const GPtrArray *effects,
+                       GError **error)
+{
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
+
+    QM_EACH_IN (const qm_effect, e, effects)
+        if (e->kind == QM_EFFECT_MIGRATE && e->vm &&
+            !check_effect(ctx, e, error))
+            return false;
     return true;
 }
 

@@ -12,6 +12,7 @@
 #include "ops/diagnose/explain.h"
 #include "move-with-storage.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/simulate/effect.h"
 #include "ops/lookup/remote-vault.h"
 #include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
@@ -143,13 +144,16 @@ bool
 qm__move_with_storage(qm_waves *w, qm_mover *a, GError **error)
 {
     g_autofree char *with = storage_names(a->carriers);
+    const qm_effect *own =
+        a->effects != NULL ? qm__effects_last(a->effects, a->target->resource)
+                           : NULL;
     g_autofree char *node = NULL;
 
     a->began = qm__now();
     if (!confirm(a, error))
         return false;
     a->deadline = qm__deadline_in(time_limit(a) * QM_S);
-    if (a->carriers->len > 0)
+    if (a->carriers->len > 0 && (own == NULL || own->reboot == NULL))
         qm__op_progress(a->ctx, "%s is saved, moves with %s, and resumes there",
                         a->request->vm, with);
     qm__op_begin_changes(a->ctx);

@@ -326,7 +326,8 @@ qm__op_move_all(const qm_op_context *ctx, GArray *moves, unsigned parallel)
         const qm_mover v = {.ctx = ctx,
                             .request = &m->request,
                             .result = &m->result,
-                            .moves = reports};
+                            .moves = reports,
+                            .single = moves->len == 1};
 
         g_array_append_val(movers, v);
     }

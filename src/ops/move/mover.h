@@ -46,6 +46,7 @@ typedef struct {
     const char *cancelled; /* the reason; NULL: not cancelled */
     bool mode_set;         /* the source node has the mode attribute */
     bool done;             /* the destination has reported success */
+    bool single;           /* it is the only one of its batch */
     bool tied;             /* other resources move, too */
     bool idle;             /* Pacemaker has become idle since the move */
 } qm_mover;

@@ -16,6 +16,8 @@
 #include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/move/boot-watch.h"
+#include "ops/move/move-plan.h"
+#include "ops/plan/reboots.h"
 #include "ops/lookup/vm-report.h"
 #include "ops/diagnose/share-status.h"
 #include "pacemaker/rest.h"
@@ -171,6 +173,26 @@ check_vaults(const drain *d, GError **error)
     return true;
 }
 
+/* A move that is alone makes its own checks, and fails with its guest running.
+ * If one of Pacemaker's migrations fails, it stops the VM instead. */
+bool
+qm__drain_check_migrations(const qm_op_context *ctx,
+                           const qm_drain_request *request,
+                           const qm_node_plan *plan, GError **error)
+{
+    g_autoptr(GPtrArray) checked = g_ptr_array_new();
+
+    QM_EACH_IN (qm_effect, e, plan->effects) {
+        const qm_planned_move *m =
+            e->vm ? qm__node_plan_find(plan, e->resource) : NULL;
+
+        if (m != NULL && m->alone ? request->dry_run
+                                  : !request->batch.each.force)
+            g_ptr_array_add(checked, e);
+    }
+    return qm__migrations_require(ctx, checked, error);
+}
+
 static bool
 plan(drain *d, GError **error)
 {
@@ -184,9 +206,11 @@ plan(drain *d, GError **error)
     if (!qm__planner_query(d->ctx, true, &d->before, error) ||
         !qm__plan_drain(d->before, d->node, movable, NULL, &r->plan, error))
         return false;
-    r->refused = !qm__effects_accept(d->ctx, r->plan.effects,
+    qm__effects_find_reboots(d->ctx, r->plan.effects, true);
+    r->refused = !qm__effects_accept(r->plan.effects,
                                      d->request->batch.each.force, what, error);
-    return !r->refused;
+    return !r->refused &&
+           qm__drain_check_migrations(d->ctx, d->request, &r->plan, error);
 }
 
 static bool
@@ -195,7 +219,7 @@ confirm(const drain *d, GError **error)
     g_autofree char *question = g_strdup_printf(
         "Move %u VMs off %s and put it into standby?", d->here->len, d->node);
 
-    qm__effects_announce(d->ctx, d->result->plan.effects);
+    qm__effects_announce(d->ctx, d->result->plan.effects, false);
     return qm__op_confirm(d->ctx, question) == QM_ANSWER_YES ||
            qm__refuse(error, "not confirmed; without a terminal use --yes");
 }

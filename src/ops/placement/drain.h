@@ -44,5 +44,9 @@ bool qm__op_undrain(const qm_op_context *ctx, const qm_drain_request *request,
 /* NOT_FOUND: the cluster has no such node. */
 bool
 qm__require_node(const qm_op_context *ctx, const char *name, GError **error);
+/* For both commands.  REFUSED: a migration of @plan would fail. */
+bool qm__drain_check_migrations(const qm_op_context *ctx,
+                                const qm_drain_request *request,
+                                const qm_node_plan *plan, GError **error);
 
 #endif

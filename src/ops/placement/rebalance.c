@@ -6,6 +6,8 @@
  */
 #include "config.h"
 #include "ops/plan/planning.h"
+#include "ops/move/move-plan.h"
+#include "ops/plan/reboots.h"
 #include "rebalance.h"
 #include "ops/registry.h"
 
@@ -22,9 +24,10 @@ qm__balance_resource(const qm_balance_result *b, guint user)
 }
 
 static bool
-make_plan(const qm_op_context *ctx, bool force, qm_balance_result *b,
-          GError **error)
+make_plan(const qm_op_context *ctx, const qm_balance_request *request,
+          qm_balance_result *b, GError **error)
 {
+    bool force = request->batch.each.force;
     g_autoptr(qm_planner) p = NULL;
 
     if (!qm__planner_query(ctx, true, &p, error))
@@ -36,9 +39,11 @@ make_plan(const qm_op_context *ctx, bool force, qm_balance_result *b,
     if (!qm__plan_balance(p, force, &b->plan, &b->effects, error))
         return false;
     b->spread = g_steal_pointer(&p->spread);
-    qm__effects_announce(ctx, b->effects);
-    return qm__effects_accept(ctx, b->effects, force, "nothing was moved",
-                              error);
+    qm__effects_find_reboots(ctx, b->effects, true);
+    if (!qm__effects_accept(b->effects, force, "nothing was moved", error))
+        return false;
+    qm__effects_announce(ctx, b->effects, request->dry_run);
+    return !request->dry_run || qm__migrations_require(ctx, b->effects, error);
 }
 
 static bool
@@ -67,7 +72,7 @@ qm__op_balance(const qm_op_context *ctx, const qm_balance_request *request,
     g_autoptr(qm_op_entry) entry = NULL;
 
     ret->moves = qm__batch_new();
-    if (!make_plan(ctx, request->batch.each.force, ret, error))
+    if (!make_plan(ctx, request, ret, error))
         return false;
     if (request->dry_run || ret->plan->shifts->len == 0)
         return true;

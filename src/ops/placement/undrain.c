@@ -18,6 +18,7 @@
 #include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/move/boot-watch.h"
+#include "ops/plan/reboots.h"
 
 #define CALL (20 * QM_S)
 /* For Pacemaker's own migrations: a base time, and more for each VM. */
@@ -202,10 +203,11 @@ plan(undrain *u, qm_undrain_result *ret, GError **error)
                           error))
         return false;
     u->accepted = ret->plan.effects;
-    ret->refused =
-        !qm__effects_accept(u->ctx, ret->plan.effects,
-                            u->request->batch.each.force, u->refusal, error);
-    return !ret->refused;
+    qm__effects_find_reboots(u->ctx, ret->plan.effects, true);
+    ret->refused = !qm__effects_accept(
+        ret->plan.effects, u->request->batch.each.force, u->refusal, error);
+    return !ret->refused &&
+           qm__drain_check_migrations(u->ctx, u->request, &ret->plan, error);
 }
 
 static bool

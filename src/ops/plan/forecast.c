@@ -5,6 +5,7 @@
 #include "pacemaker/cib.h"
 #include "domain/edit/fit.h"
 #include "forecast.h"
+#include "image/room.h"
 #include "base/timeouts.h"
 #include "virt/throttle-plan.h"
 #include "virt/throttle.h"
@@ -109,6 +110,7 @@ read_vm(const qm_op_context *ctx, const char *vm, const qm_cib *cib,
         !qm__op_vault_contents(ctx, l->target, parts, &c, error) ||
         !qm_record_in(c.record, c.info.uuid, &l->record, error) ||
         !qm__needs_parse(c.xml, &l->needs, error) ||
+        !qm__domxml_parse(c.xml, &l->dom, error) ||
         !qm__fit_bound(c.xml, &l->displays, error) ||
         !take_history(l, c.history, error))
         return false;
@@ -149,11 +151,44 @@ qm__move_survey_read(const qm_op_context *ctx, const char *vm,
 }
 
 void
+qm__move_survey_set_mode(qm_move_survey *l, const char *mode)
+{
+    g_autoptr(qm_config) before = NULL;
+
+    if (mode == NULL)
+        return;
+    before = l->target->config;
+    l->target->config = qm__config_with(before, "mode", mode);
+    g_free(l->mode);
+    take_mode(l);
+}
+
+void
+qm__move_survey_query_qemu(const qm_op_context *ctx, qm_move_survey *l)
+{
+    g_auto(qm_vault_contents) c = {0};
+    g_autoptr(GError) why = NULL;
+
+    if (l->target == NULL || l->target->resource == NULL ||
+        l->record.state != QM_STATE_RUNNING)
+        return;
+    if (!qm__op_query_qemu(ctx, l->target, l->where, &c, &why))
+        qm__op_warn(ctx, "cannot check the QEMU of %s for migration: %s",
+                    l->info.name, why->message);
+    l->blocker = g_steal_pointer(&c.blocker);
+    l->paused = g_steal_pointer(&c.paused);
+    l->suspended = c.suspended;
+}
+
+void
 qm__move_survey_clear(qm_move_survey *l)
 {
     qm__told_free(l->told);
     qm__vm_ref_free(l->target);
     qm__needs_free(l->needs);
+    qm__domxml_free(l->dom);
+    g_free(l->blocker);
+    g_free(l->paused);
     g_strfreev(l->displays);
     g_free(l->bound);
     g_free(l->bound_to);
@@ -206,7 +241,7 @@ find_rate(const qm_move_survey *l, const char *node, qm_forecast *ret)
 {
     uint64_t here = rate_of(l, l->where), there = rate_of(l, node);
 
-    if (!l->transport->uses_image) {
+    if (!l->transport->uses_image && ret->method != QM_METHOD_SAVE) {
         ret->from = l->direct_rate > 0 ? QM_FROM_LAST : QM_FROM_NOTHING;
         ret->rate = l->direct_rate > 0 ? l->direct_rate : USUAL_RATE;
         return;
@@ -221,9 +256,9 @@ find_rate(const qm_move_survey *l, const char *node, qm_forecast *ret)
                                       : USUAL_RATE;
 }
 
-/* It is saved, its storage moves, and it is restored: one after the other. */
+/* It is saved, any storage moves, and it is restored: one after the other. */
 static void
-forecast_along(const qm_move_survey *l, qm_forecast *f)
+forecast_save(const qm_move_survey *l, qm_forecast *f)
 {
     f->save_us = l->save_pause_us > 0 ? l->save_pause_us : f->took_us;
     f->restore_us = l->restore_us > 0 ? l->restore_us : f->took_us;
@@ -259,24 +294,102 @@ forecast_live(const qm_move_survey *l, qm_forecast *f)
                       : MIN(f->pause_us, limit);
 }
 
-void
-qm__forecast_move(const qm_move_survey *l, const char *node, qm_forecast *ret)
+/* As the transports choose on the source. */
+static void
+choose_copy(const qm_move_survey *l, qm_forecast *f)
 {
-    *ret = (qm_forecast){
-        .quick = g_strcmp0(l->mode, "quick") == 0,
-        .bytes = l->bytes > 0 ? l->bytes : l->needs->memory,
-    };
+    g_autofree char *why = NULL;
+
+    if (l->paused != NULL)
+        why = g_strdup(l->paused);
+    else if (qm__vm_params(l->target)->mode == QM_MODE_QUICK)
+        why = g_strdup("as requested");
+    else if (l->transport->uses_image)
+        why = qm__room_why_not_live(l->info.image_capacity, l->dom->memory);
+    f->method = l->paused != NULL ? QM_METHOD_PAUSED
+                : why != NULL     ? QM_METHOD_QUICK
+                                  : QM_METHOD_LIVE;
+    g_strlcpy(f->why, why != NULL ? why : "", sizeof f->why);
+}
+
+static void
+choose_method(const qm_move_survey *l, const GPtrArray *effects, qm_forecast *f)
+{
+    bool stopped = l->steps != NULL;
+
+    QM_EACH_IN (const qm_effect, e, effects) {
+        if (g_strcmp0(e->resource, l->target->resource) != 0)
+            continue;
+        if (e->reboot != NULL) {
+            f->method = QM_METHOD_REBOOT;
+            g_strlcpy(f->why, e->reboot, sizeof f->why);
+            return;
+        }
+        stopped |= e->kind == QM_EFFECT_MOVE || e->kind == QM_EFFECT_START;
+    }
+    if (stopped)
+        f->method = QM_METHOD_SAVE;
+    else
+        choose_copy(l, f);
+}
+
+const char *
+qm__method_name(qm_method method)
+{
+    static const char *const names[] = {[QM_METHOD_LIVE] = "live",
+                                        [QM_METHOD_QUICK] = "quick",
+                                        [QM_METHOD_PAUSED] = "paused",
+                                        [QM_METHOD_SAVE] = "save",
+                                        [QM_METHOD_REBOOT] = "reboot"};
+
+    return names[method];
+}
+
+void
+qm__forecast_move(const qm_move_survey *l, const char *node,
+                  const GPtrArray *effects, qm_forecast *ret)
+{
+    *ret = (qm_forecast){0};
+    choose_method(l, effects, ret);
+    if (ret->method == QM_METHOD_REBOOT)
+        return;
+    ret->bytes = l->bytes > 0 ? l->bytes : l->needs->memory;
     find_rate(l, node, ret);
     ret->took_us = ret->bytes * QM_S / ret->rate;
-    if (l->steps != NULL)
-        forecast_along(l, ret);
-    else if (!ret->quick)
+    if (ret->method == QM_METHOD_SAVE)
+        forecast_save(l, ret);
+    else if (ret->method == QM_METHOD_LIVE)
         forecast_live(l, ret);
-    else if (l->pause_us > 0 && l->rate > 0)
+    else if (ret->method == QM_METHOD_QUICK && l->pause_us > 0 && l->rate > 0)
         ret->pause_us = (uint64_t) ((double) l->pause_us * (double) l->rate /
                                     (double) ret->rate);
     else
         ret->pause_us = ret->took_us;
+    /* Without quickmigd there, the restore begins only after the save. */
+    ret->restores_later =
+        ret->method != QM_METHOD_SAVE && l->transport->uses_image &&
+        qm__told_get(l->told, node, QM_TOLD_FACTS, NULL) == NULL;
+    if (ret->restores_later)
+        ret->pause_us += ret->took_us;
+}
+
+char *
+qm__move_survey_refusal(const qm_move_survey *l, const char *node)
+{
+    const qm_params *params = qm__vm_params(l->target);
+    qm_forecast f;
+
+    if (l->blocker != NULL)
+        return g_strconcat("it cannot be migrated: ", l->blocker, NULL);
+    qm__forecast_move(l, node, NULL, &f);
+    if (!params->keep_downtime_limit || params->mode == QM_MODE_QUICK ||
+        (f.method == QM_METHOD_LIVE && !f.restores_later) || l->suspended)
+        return NULL;
+    return g_strdup_printf(
+        "the downtime would exceed %u ms (%s), and on_downtime_exceeded=cancel",
+        params->downtime_limit_ms,
+        f.method == QM_METHOD_LIVE ? "the destination has no quickmigd"
+                                   : f.why);
 }
 
 const char *

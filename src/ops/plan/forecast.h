@@ -9,6 +9,7 @@
  */
 #include "ops/op.h"
 #include "pacemaker/carrier.h"
+#include "domain/domxml.h"
 #include "domain/needs.h"
 #include "ops/move/guest-load.h"
 #include "ops/plan/planning.h"
@@ -23,11 +24,14 @@ typedef struct {
     qm_vault_info info;
     qm_record record;
     qm_needs *needs;
+    qm_domxml *dom;
     GStrv displays; /* addresses of one host that they listen on */
     char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
     char *bound_to;
     char *mode;                         /* the resource's */
     const qm_transport_kind *transport; /* that it is configured for */
+    char *blocker, *paused;             /* see qm__move_survey_query_qemu() */
+    bool suspended;                     /* likewise */
     qm_guest_load load;                 /* only if the caller measures it */
     uint64_t direct_rate;    /* of its last direct migration; 0: none yet */
     const char *where;       /* node that it runs on; NULL: none */
@@ -48,6 +52,13 @@ qm__move_survey_read(const qm_op_context *ctx, const char *vm,
                      bool with_planner, qm_move_survey *ret, GError **error);
 void qm__move_survey_clear(qm_move_survey *outlook);
 
+/* Overrides the resource's mode, unless @mode is NULL. */
+void qm__move_survey_set_mode(qm_move_survey *outlook, const char *mode);
+/* Adds what only the VM's node knows, if that answers; see qm_vault_contents.
+ * No qm_peer may be open. */
+void
+qm__move_survey_query_qemu(const qm_op_context *ctx, qm_move_survey *outlook);
+
 /* Finds the node that a move takes if none is named. */
 bool qm__move_survey_choose(qm_move_survey *outlook, GError **error);
 
@@ -65,21 +76,38 @@ void qm__move_survey_rate(const qm_move_survey *outlook, const char *node,
 const char *qm__move_survey_obstacle(const qm_move_survey *outlook,
                                      const char *node, bool *ret_doubt);
 
-/* What a move would be, as far as it was measured. */
+/* Why a migration to @node would be refused or fail, with the guest still
+ * running; NULL: no known reason.  The caller frees. */
+char *qm__move_survey_refusal(const qm_move_survey *outlook, const char *node);
+
+typedef enum {
+    QM_METHOD_LIVE,
+    QM_METHOD_QUICK,  /* the guest runs while its memory is copied once */
+    QM_METHOD_PAUSED, /* it is paused for the whole copy */
+    QM_METHOD_SAVE,   /* Pacemaker stops and starts it; it keeps its memory */
+    QM_METHOD_REBOOT,
+} qm_method;
+
+const char *qm__method_name(qm_method method);
+
+/* What a move would be, as far as it was measured.  A reboot has no figures. */
 typedef struct {
-    bool quick;     /* its memory is copied once */
+    qm_method method;
+    char why[256];  /* it is not live; may be empty */
     uint64_t bytes; /* of the image */
     uint64_t rate;  /* bytes/s */
     enum { QM_FROM_NOTHING, QM_FROM_LAST, QM_FROM_NODES } from; /* the rate */
     uint64_t took_us, pause_us;
     unsigned throttle; /* percent of its CPU time that the guest would lose */
     bool diverges;     /* even so the copy would not end without a long pause */
-    /* Parts of the pause, when it moves with its storage; else 0. */
+    bool restores_later; /* the destination has no quickmigd */
+    /* Parts of the pause, with QM_METHOD_SAVE; else 0. */
     uint64_t save_us, storage_us, restore_us;
 } qm_forecast;
 
-/* Uses the rates that both nodes published, else the VM's last migration. */
+/* Uses the rates that both nodes published, else the VM's last migration.
+ * @effects: of that move, after qm__effects_find_reboots(); NULL: unknown. */
 void qm__forecast_move(const qm_move_survey *outlook, const char *node,
-                       qm_forecast *ret);
+                       const GPtrArray *effects, qm_forecast *ret);
 
 #endif

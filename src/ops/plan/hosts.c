@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "hosts.h"
+#include "reboots.h"
 
 /* Each node takes several runs of the scheduler, so they share the CPUs. */
 static void
@@ -55,17 +56,10 @@ static bool
 simulate_move(const qm_move_survey *l, qm_node_rating *h)
 {
     const qm_move_query query = {.vm = l->target->resource, .node = h->node};
-    g_autofree char *harm = NULL;
 
-    if (g_strcmp0(l->next, h->node) == 0)
-        h->effects = g_ptr_array_ref(l->next_effects);
-    else if (!qm__plan_move(l->planner, &query, &h->effects, &h->error))
-        return false;
-    harm = qm__effects_harm(h->effects);
-    h->can_move = harm == NULL;
-    h->can_force = harm != NULL && qm__effects_can_force(h->effects, query.vm);
-    if (harm != NULL)
-        add_obstacle(h, g_strconcat("no migration: ", harm, NULL));
+    if (g_strcmp0(l->next, h->node) != 0)
+        return qm__plan_move(l->planner, &query, &h->effects, &h->error);
+    h->effects = g_ptr_array_ref(l->next_effects);
     return true;
 }
 
@@ -75,30 +69,45 @@ simulate_node(gpointer item, gpointer data)
     const qm_hosts_result *r = data;
     const qm_move_survey *l = &r->survey;
     const char *vm = l->target->resource;
-    const char *owner = qm__simulation_node(l->planner->base, vm);
     qm_node_rating *h = item;
-    g_autofree char *node = NULL, *why = NULL;
+    g_autofree char *node = NULL;
 
     if (h->here || (h->obstacle != NULL && !h->doubt) ||
-        (owner != NULL && !simulate_move(l, h)))
+        (qm__simulation_node(l->planner->base, vm) != NULL &&
+         !simulate_move(l, h)))
         return;
     /* Where Pacemaker would pick no node by itself, none is a yes. */
     if (r->failover == NULL)
-        why = g_strdup(r->no_failover);
+        h->no_failover = g_strdup(r->no_failover);
     else if (strcmp(r->failover, h->node) != 0 &&
-             !qm__plan_failover(l->planner, vm, h->node, &node, &why,
+             !qm__plan_failover(l->planner, vm, h->node, &node, &h->no_failover,
                                 &h->error))
         return;
-    h->can_fail_over = why == NULL;
+    h->can_fail_over = h->no_failover == NULL;
+}
+
+static void
+judge_move(const qm_move_survey *l, qm_node_rating *h)
+{
+    const char *vm = l->target->resource;
+    char *why = qm__effects_migrate(h->effects, vm)
+                    ? qm__move_survey_refusal(l, h->node)
+                    : NULL;
+
+    if (why == NULL) {
+        why = qm__effects_harm(h->effects);
+        h->can_force = why != NULL && qm__effects_can_force(h->effects, vm);
+    }
+    h->can_move = why == NULL;
     if (why != NULL)
-        add_obstacle(
-            h, g_strconcat(owner != NULL ? "no failover: " : "no start: ", why,
-                           NULL));
+        add_obstacle(h, g_strconcat("no migration: ", why, NULL));
+    g_free(why);
 }
 
 static bool
 simulate_all(const qm_op_context *ctx, qm_hosts_result *r, GError **error)
 {
+    g_autoptr(GPtrArray) effects = g_ptr_array_new();
     const qm_move_survey *l = &r->survey;
 
     qm__planner_query_quorum(ctx, l->planner);
@@ -109,6 +118,17 @@ simulate_all(const qm_op_context *ctx, qm_hosts_result *r, GError **error)
     QM_EACH_ITEM (qm_node_rating, h, r->nodes) {
         if (h->error != NULL)
             return qm__propagate(error, &h->error);
+        if (h->effects != NULL)
+            g_ptr_array_extend(effects, h->effects, NULL, NULL);
+    }
+    qm__effects_find_reboots(ctx, effects, true);
+    QM_EACH_ITEM (qm_node_rating, h, r->nodes) {
+        if (h->effects != NULL)
+            judge_move(l, h);
+        if (h->no_failover != NULL)
+            add_obstacle(h, g_strconcat(h->effects != NULL ? "no failover: "
+                                                           : "no start: ",
+                                        h->no_failover, NULL));
         h->next = g_strcmp0(l->next, h->node) == 0 &&
                   (h->can_move || h->obstacle == NULL);
     }
@@ -120,11 +140,12 @@ forecast(const qm_move_survey *l, qm_node_rating *h)
 {
     qm_forecast f;
 
-    if (l->target == NULL || h->here ||
-        (h->obstacle != NULL && (!h->can_move || h->doubt)))
+    if (l->target == NULL || h->here)
         return;
-    qm__forecast_move(l, h->node, &f);
-    h->pause_us = f.pause_us;
+    qm__forecast_move(l, h->node, h->effects, &f);
+    h->reboot = f.method == QM_METHOD_REBOOT;
+    if (h->obstacle == NULL || (h->can_move && !h->doubt))
+        h->pause_us = f.pause_us;
 }
 
 static gint
@@ -146,6 +167,7 @@ clear_node(gpointer p)
 
     qm__facts_free(h->facts);
     g_free(h->obstacle);
+    g_free(h->no_failover);
     g_clear_pointer(&h->effects, g_ptr_array_unref);
     g_clear_error(&h->error);
 }
@@ -159,6 +181,7 @@ qm__op_hosts(const qm_op_context *ctx, const char *vm, qm_hosts_result *ret,
     if (!qm__move_survey_read(ctx, vm, true, l, error) ||
         !qm__move_survey_choose(l, error))
         return false;
+    qm__move_survey_query_qemu(ctx, l);
     ret->nodes = g_array_new(FALSE, FALSE, sizeof(qm_node_rating));
     g_array_set_clear_func(ret->nodes, clear_node);
     for (const char *const *node = qm__told_nodes(l->told); *node != NULL;

@@ -22,7 +22,9 @@ typedef struct {
     bool can_move, can_force;      /* without, or only with --force */
     bool can_fail_over;            /* or be started, if it is stopped */
     GPtrArray *effects;            /* qm_effect: of a move; may be NULL */
-    GError *error;                 /* used while it is simulated */
+    bool reboot;                   /* a move there reboots the guest */
+    char *no_failover; /* why not; NULL: it can, or was not simulated */
+    GError *error;     /* used while it is simulated */
 } qm_node_rating;
 
 typedef struct {

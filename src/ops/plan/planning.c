@@ -12,6 +12,7 @@
 #include "pacemaker/edit/draft.h"
 #include "pacemaker/quorum.h"
 #include "planning.h"
+#include "reboots.h"
 
 #define CALL (20 * QM_S)
 #define LOCK (120 * QM_S)
@@ -61,21 +62,13 @@ qm__placement_lock(qm_lock **ret, GError **error)
 }
 
 bool
-qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
-                   bool force, const char *what, GError **error)
+qm__effects_accept(const GPtrArray *effects, bool force, const char *what,
+                   GError **error)
 {
     g_autofree char *harm = qm__effects_harm(effects);
 
-    if (harm != NULL && !force)
-        return qm__refuse(error, "%s: %s; use --force to accept that", what,
-                          harm);
-    QM_EACH_IN (const qm_effect, e, effects) {
-        g_autofree char *text = qm__effect_text(e);
-
-        if (e->impact == QM_IMPACT_HARMFUL)
-            qm__op_warn(ctx, "%s", text);
-    }
-    return true;
+    return harm == NULL || force ||
+           qm__refuse(error, "%s: %s; use --force to accept that", what, harm);
 }
 
 static bool
@@ -108,7 +101,7 @@ bool
 qm__effects_confirm(const qm_op_context *ctx, const GPtrArray *effects,
                     GError **error)
 {
-    qm__effects_announce(ctx, effects);
+    qm__effects_announce(ctx, effects, false);
     return qm__effects_count(effects, QM_IMPACT_HARMFUL) == 0 ||
            qm__op_confirm(ctx, "Proceed?") != QM_ANSWER_NO ||
            qm__refuse(error, "not confirmed");
@@ -124,9 +117,11 @@ qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
     g_autoptr(GError) why = NULL;
 
     if (qm__planner_query(ctx, false, &p, &why) &&
-        qm__plan_power(p, vm, start, stop, &effects, &why))
-        return qm__effects_accept(ctx, effects, force, what, error) &&
+        qm__plan_power(p, vm, start, stop, &effects, &why)) {
+        qm__effects_find_reboots(ctx, effects, false);
+        return qm__effects_accept(effects, force, what, error) &&
                qm__effects_confirm(ctx, effects, error);
+    }
     if (why->code == QM_ERROR_REFUSED && !force)
         return qm__refuse(error, "%s: %s", what, why->message);
     /* A VM must be stoppable and startable whatever else is broken. */
@@ -136,14 +131,17 @@ qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
 }
 
 void
-qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects)
+qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects,
+                     bool dry_run)
 {
     QM_EACH_IN (const qm_effect, e, effects) {
-        g_autofree char *text = qm__effect_text(e);
+        g_autofree char *text =
+            dry_run ? qm__effect_text(e) : qm__effect_announcement(e);
 
-        if (e->impact == QM_IMPACT_SIDE ||
-            (e->impact == QM_IMPACT_EXPECTED && e->kind == QM_EFFECT_MOVE &&
-             !e->fence))
+        if (e->impact == QM_IMPACT_HARMFUL || e->reboot != NULL)
+            qm__op_warn(ctx, "%s", text);
+        else if (e->impact == QM_IMPACT_SIDE ||
+                 (e->kind == QM_EFFECT_MOVE && !e->fence))
             qm__op_progress(ctx, "%s", text);
     }
 }

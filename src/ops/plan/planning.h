@@ -21,15 +21,16 @@ void qm__planner_query_quorum(const qm_op_context *ctx, qm_planner *p);
  * parallel moves on this node see each other.  @ret may be set to NULL. */
 bool qm__placement_lock(qm_lock **ret, GError **error);
 
-/* REFUSED: there are harmful @effects; the message begins with @what.  With
- * @force it warns of each instead. */
-bool qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
-                        bool force, const char *what, GError **error);
+/* REFUSED: there are harmful @effects, and no @force.  The message begins with
+ * @what. */
+bool qm__effects_accept(const GPtrArray *effects, bool force, const char *what,
+                        GError **error);
 /* REFUSED: @effects harm a resource that the @accepted ones did not. */
 bool qm__effects_recheck(const GPtrArray *effects, const GPtrArray *accepted,
                          const char *what, GError **error);
-/* Reports the effects that are not harmful, but worth knowing beforehand. */
-void qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects);
+/* Reports all effects but the plain migrations that were asked for. */
+void qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects,
+                          bool dry_run);
 /* The same, then asks if any is harmful.  With nobody to ask, force is enough.
  */
 bool qm__effects_confirm(const qm_op_context *ctx, const GPtrArray *effects,

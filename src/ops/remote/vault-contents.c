@@ -5,7 +5,8 @@
  * releases need not agree on a struct.
  */
 #include "config.h"
-#include "virt/vm.h"
+#include "virt/vm-bound.h"
+#include "virt/vm-states.h"
 #include "ops/lookup/remote-vault.h"
 #include "vault-contents.h"
 #include "vault/long-cause.h"
@@ -93,6 +94,28 @@ read_bound(qm_vault *vault, qm_vault_contents *c, GError **error)
     return true;
 }
 
+/* In place of a node without quickmigd, this runs where there is no QEMU. */
+static bool
+query_qemu(const qm_op_context *ctx, const request *r, qm_vault_contents *c,
+           GError **error)
+{
+    int64_t deadline = qm__op_deadline(ctx);
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    const qm_state_row *row;
+
+    if (!qm__domxml_parse(c->xml, &dom, error) ||
+        !qm__op_open_vm(ctx, r->hypervisor, dom->uuid, &vm, error) ||
+        !qm__vm_get_row(vm, deadline, &row, error))
+        return false;
+    if (row->kind == QM_VM_NONE)
+        return true;
+    c->suspended = row->kind != QM_VM_RUNNING;
+    c->blocker = row->migrates ? qm__vm_blocker(vm, deadline)
+                               : g_strconcat("it is ", row->name, NULL);
+    return qm__vm_why_paused(vm, dom, deadline, &c->paused, error);
+}
+
 static bool
 read_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
@@ -112,6 +135,7 @@ read_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
            (!(r->parts & QM_CONTENTS_HOLDER) ||
             qm_vault_read_holder(vault, &c->holder, error)) &&
            (!(r->parts & QM_CONTENTS_BOUND) || read_bound(vault, c, error)) &&
+           (!(r->parts & QM_CONTENTS_QEMU) || query_qemu(ctx, r, c, error)) &&
            (!(r->parts & QM_CONTENTS_HISTORY) ||
             read_history(vault, &c->history, error));
 }
@@ -132,6 +156,9 @@ const qm_remote_op qm__remote_vault_contents = {
                         QM_FIELD(PLAIN, qm_vault_contents, holder),
                         QM_FIELD(TEXT, qm_vault_contents, bound_disk),
                         QM_FIELD(TEXT, qm_vault_contents, bound_node),
+                        QM_FIELD(TEXT, qm_vault_contents, blocker),
+                        QM_FIELD(TEXT, qm_vault_contents, paused),
+                        QM_FIELD(PLAIN, qm_vault_contents, suspended),
                         QM_FIELD(LIST, qm_vault_contents, history)),
     .request_size = sizeof(request),
     .result_size = sizeof(qm_vault_contents),
@@ -149,6 +176,17 @@ qm__op_vault_contents(const qm_op_context *ctx, const qm_vm_ref *ref,
 
     return qm__remote_run_on(ctx, &qm__remote_vault_contents,
                              away != NULL ? away->node : NULL, &r, ret, error);
+}
+
+bool
+qm__op_query_qemu(const qm_op_context *ctx, const qm_vm_ref *ref,
+                  const char *node, qm_vault_contents *ret, GError **error)
+{
+    const request r = {ref->resource, ref->vault, ref->hypervisor,
+                       QM_CONTENTS_XML | QM_CONTENTS_QEMU};
+
+    return qm__remote_run_on(ctx, &qm__remote_vault_contents, node, &r, ret,
+                             error);
 }
 
 void

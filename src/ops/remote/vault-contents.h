@@ -4,7 +4,8 @@
 #define QM_OPS_VAULT_CONTENTS_H
 
 /*
- * Reads a vault, through the node that has it mounted if this one has not.
+ * Reads a vault, through the node that has it mounted if this one has not.  On
+ * the VM's node, it can also query the VM's QEMU.
  */
 #include "ops/remote/remote.h"
 #include "ops/lookup/vault-access.h"
@@ -17,6 +18,10 @@ typedef struct {
     uint64_t holder;                /* of its reservation; 0: none */
     GStrv history;                  /* see qm__vault_history_entry() */
     char *bound_disk, *bound_node;  /* its data is only there; NULL: none */
+    /* From qm__op_query_qemu(); NULL: no, or unknown. */
+    char *blocker;  /* why it can be neither migrated nor saved */
+    char *paused;   /* see qm__vm_why_paused() */
+    bool suspended; /* the guest is paused already */
 } qm_vault_contents;
 
 typedef enum {
@@ -25,6 +30,7 @@ typedef enum {
     QM_CONTENTS_HISTORY = 1 << 2,
     QM_CONTENTS_BOUND = 1 << 3,
     QM_CONTENTS_HOLDER = 1 << 4,
+    QM_CONTENTS_QEMU = 1 << 5, /* needs the XML */
 } qm_contents_part;
 
 /* Reads info, url and the @parts.  Clear @ret even on failure. */
@@ -33,6 +39,11 @@ qm__op_vault_contents(const qm_op_context *ctx, const qm_vm_ref *ref,
                       unsigned parts, qm_vault_contents *ret, GError **error);
 void qm__vault_contents_clear(qm_vault_contents *contents);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_contents, qm__vault_contents_clear)
+/* The same on @node, where the VM runs, with the answers of its QEMU.  A node
+ * of release 0.4.0 or older gives none. */
+bool
+qm__op_query_qemu(const qm_op_context *ctx, const qm_vm_ref *ref,
+                  const char *node, qm_vault_contents *ret, GError **error);
 /* Only the record. */
 bool qm__op_vault_record(const qm_op_context *ctx, const qm_vm_ref *ref,
                          qm_record *ret, GError **error);

@@ -46,6 +46,7 @@ clear_effect(gpointer p)
     g_clear_pointer(&e->input, g_ref_string_release);
     g_free(e->cause);
     g_free(e->constraint);
+    g_free(e->reboot);
 }
 
 static void
@@ -60,25 +61,40 @@ qm__effect_name(qm_effect_kind kind)
     return kinds[kind].name;
 }
 
-char *
-qm__effect_text(const qm_effect *e)
+static char *
+describe(const qm_effect *e, const char *would)
 {
     GString *text = g_string_new(NULL);
 
     if (e->kind == QM_EFFECT_OTHER)
         g_string_append(text, e->summary);
     else if (e->kind == QM_EFFECT_STAY && e->to != NULL)
-        g_string_printf(text, "Pacemaker would not run %s on %s", e->resource,
-                        e->to);
+        g_string_printf(text, "Pacemaker %s not run %s on %s", would,
+                        e->resource, e->to);
     else if (e->kind == QM_EFFECT_STAY && e->node == NULL)
-        g_string_printf(text, "%s would stay stopped", e->resource);
+        g_string_printf(text, "%s %s stay stopped", e->resource, would);
     else
-        g_string_printf(text, "%s would %s %s%s%s", e->resource,
+        g_string_printf(text, "%s %s %s %s%s%s", e->resource, would,
                         kinds[e->kind].verb, e->node != NULL ? e->node : "",
                         kinds[e->kind].between, e->to != NULL ? e->to : "");
     if (e->cause != NULL)
         g_string_append_printf(text, " (%s)", e->cause);
+    if (e->reboot != NULL)
+        g_string_append_printf(text, ", which reboots the guest (%s)",
+                               e->reboot);
     return g_string_free(text, FALSE);
+}
+
+char *
+qm__effect_text(const qm_effect *e)
+{
+    return describe(e, "would");
+}
+
+char *
+qm__effect_announcement(const qm_effect *e)
+{
+    return describe(e, "will");
 }
 
 GPtrArray *

@@ -44,6 +44,7 @@ typedef struct {
     char *cause;      /* NULL: not known */
     char *constraint; /* its id, if a constraint is the cause */
     bool capacity;    /* lack of capacity is the cause */
+    char *reboot;     /* why its guest loses its memory; set by src/ops */
 } qm_effect;
 
 qm_effect *qm__effect_new(qm_effect_kind kind, const char *resource);
@@ -51,6 +52,8 @@ qm_effect *qm__effect_new(qm_effect_kind kind, const char *resource);
 const char *qm__effect_name(qm_effect_kind kind);
 /* "db would be stopped on n1 (colocation constraint apart)"; caller frees. */
 char *qm__effect_text(const qm_effect *effect);
+/* The same with "will", for a command that goes ahead. */
+char *qm__effect_announcement(const qm_effect *effect);
 
 /* A list of effects.  Adding one passes a reference. */
 GPtrArray *qm__effects_new(void);
