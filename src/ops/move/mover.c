@@ -121,11 +121,13 @@ bool
 qm__mover_begin(qm_mover *v, GError **error)
 {
     qm_message m = {.kind = QM_MESSAGE_PRECOPY, .job = v->job};
-    bool has_daemon = qm__peer_has_daemon(v->peer, v->job.source);
-    bool wanted = has_daemon && !v->request->no_precopy;
+    bool overlaps = qm__peer_has_daemon(v->peer, v->job.source) &&
+                    (v->effects == NULL ||
+                     qm__effects_migrate(v->effects, v->job.resource));
+    bool wanted = overlaps && !v->request->no_precopy;
 
     forget_reports(v);
-    if (has_daemon && !qm__peer_has_daemon(v->peer, v->job.target))
+    if (overlaps && !qm__peer_has_daemon(v->peer, v->job.target))
         qm__mover_notify(
             v,
             "quickmigd does not run on %s: %s will be paused until it is "
@@ -246,9 +248,14 @@ qm__mover_step(qm_mover *v, GError **error)
 {
     const qm_migration *m = qm__mover_reports(v);
 
+    if (v->stage != QM_STAGE_FOLLOWED) {
+        /* First, because a declined pre-copy is not a failed migration. */
+        if (!check_precopy(v, error))
+            return false;
+        report_progress(v);
+        return check_cancel(v, error);
+    }
     report_progress(v);
-    if (v->stage != QM_STAGE_FOLLOWED)
-        return check_precopy(v, error) && check_cancel(v, error);
     if (m != NULL && m->has_source && !qm__phase_ended(m->source.phase))
         v->begin_by = qm__deadline_in(BEGIN);
     v->done = is_done(m);
