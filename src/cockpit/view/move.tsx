@@ -13,9 +13,11 @@ import { useAnswer, useText } from "../answers.ts";
 import { commandName, nameOf } from "../model/cluster.ts";
 import { bytes, duration, speed } from "../model/format.ts";
 import { jobOf } from "../model/job.ts";
+import type { Destination, Preview } from "../model/move.ts";
+import { downtimeOf, effectsOnOthers, verdictOf } from "../model/move.ts";
 import { networksIn } from "../model/network.ts";
 import { loadOf } from "../model/node.ts";
-import type { Host, HostsReport, Job, MoveResult, Plan, VaultReport, Vm } from "../model/report.ts";
+import type { Host, HostsReport, Job, MoveResult, VaultReport, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import type { SendResult } from "../model/leave.ts";
 import { begin, beginSend, useTasks, watch } from "../tasks.ts";
@@ -48,23 +50,13 @@ function Load({ host }: { host: Host }) {
     );
 }
 
-function verdictOf(host: Host): string {
-    if (host.here)
-        return _("Current node");
-    if (host.reason !== null)
-        return host.doubt ? fill(_("Warning: $0"), host.reason) : host.reason;
-    if (host.first_choice)
-        return _("Yes, the best choice");
-    return host.known ? _("Yes") : _("Unknown: is quickmigd running there?");
-}
-
 function mayGoTo(host: Host): boolean {
     return !host.here && ((host.can_move ?? (host.eligible || host.doubt)) || host.can_force === true);
 }
 
 interface TargetsProps {
     name: string;
-    hosts: Host[];
+    hosts: Destination[];
     chosen: string | null;
     choose: (node: string) => void;
 }
@@ -89,7 +81,7 @@ function Targets({ name, hosts, chosen, choose }: TargetsProps) {
                         <Load host={host} />
                     </Td>
                     <Td dataLabel={_("Downtime")} modifier="nowrap">
-                        {host.expected_pause_us > 0 ? duration(host.expected_pause_us) : "–"}
+                        {downtimeOf(host.reboot, host.expected_pause_us)}
                     </Td>
                     <Td dataLabel={_("Eligible")} className="qm-verdict">{verdictOf(host)}</Td>
                 </Tr>)}
@@ -149,7 +141,7 @@ function Script({ vm, node }: { vm: Vm; node: string }) {
 }
 
 function Forecast({ vm, node }: { vm: Vm; node: string }) {
-    const answer = useAnswer<Plan>(["plan", "--", commandName(vm), node]);
+    const answer = useAnswer<Preview>(["plan", "--", commandName(vm), node]);
     const [isExpanded, expand] = useState(false);
     const plan = answer.value;
 
@@ -169,13 +161,17 @@ function Forecast({ vm, node }: { vm: Vm; node: string }) {
                 </ListItem>)}
             </List>
             <DescriptionList isCompact isHorizontal>
-                <Fact term={_("Expected downtime")}><strong>{duration(plan.expected_pause_us)}</strong></Fact>
-                <Fact term={_("Copied")}>
+                <Fact term={_("Expected downtime")}>
+                    <strong>{downtimeOf(plan.method === "reboot", plan.expected_pause_us)}</strong>
+                </Fact>
+                {plan.method !== "reboot" && <Fact term={_("Copied")}>
                     {fill(_("$0 in $1, at $2"), bytes(plan.bytes), duration(plan.expected_us), speed(plan.rate))}
                     {!plan.measured && ` (${_("estimated: no measurement yet")})`}
-                </Fact>
+                </Fact>}
                 <Fact term={_("Networks")}><Networks vm={vm} /></Fact>
-                <Fact term={_("Effects on other resources")}><Others others={plan.others} /></Fact>
+                <Fact term={_("Effects on other resources")}>
+                    <Others others={effectsOnOthers(plan, vm.resource)} />
+                </Fact>
             </DescriptionList>
             <ExpandableSection toggleText={_("Equivalent script")} isExpanded={isExpanded}
                     onToggle={(_event, expanded) => { expand(expanded); }}>
