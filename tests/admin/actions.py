@@ -89,8 +89,14 @@ def move(s, how):
         s.lab.wait_idle()
         return s.crm_resource("--clear")
     options = ("--force",) if how == "force" else ("--mode", how)
+    s.quickmig("plan", to, "--json")
+    plan = json.loads(s.output or "{}")
     if not s.quickmig("move", to, "--yes", *options):
         return False
+    if plan.get("possible") is False and not plan["can_force"]:
+        raise Violation(f"plan ruled out a move that worked: {plan['checks']}")
+    if plan.get("method") == "reboot":
+        raise Violation("plan predicted a reboot of a VM that can migrate")
     s.claims(f"on {to}", lambda nodes: nodes == [to])
     return True
 
@@ -150,8 +156,14 @@ def standby(s, tool):
     s.standby_node = s.vm.node
     if tool in ("crm", "pcs"):
         s.run(tool, "node", "standby", s.vm.node)
-    elif s.run("quickmig", "drain", s.vm.node, "--yes",
-               *["--force"] * (tool == "force")) and "plain" not in s.vm.tags:
+        return
+    drain = ("quickmig", "drain", s.vm.node, *["--force"] * (tool == "force"))
+    possible = s.run(*drain, "--dry-run")
+    if not s.run(*drain, "--yes"):
+        return
+    if not possible:
+        raise Violation("--dry-run ruled out a drain that worked")
+    if "plain" not in s.vm.tags:
         s.claims("drained", lambda nodes: s.standby_node not in nodes)
 
 

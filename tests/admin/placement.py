@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-"""Invariant 9: move, drain, undrain and balance among random constraints.
+"""Invariant 9: move, drain, undrain, balance and set among random constraints.
 
 A round places VMs (a, b, ...) and Dummy resources (x, y, ...), adds rules that
 this placement satisfies, and runs commands. The test does not predict whether
-a command is possible. It compares the cluster before and after each.
+a command is possible. It compares the cluster before and after each, and with
+the command's own preview.
 """
 import collections
+import json
 import random
 import re
 
 import benchlab
+import previews
 import tinylab
 from tinylab import NODES, dummy, location, nvpairs
 from watch import Violation, say
@@ -21,12 +24,16 @@ STRATEGIES = ("utilization", "balanced")
 PLACE = re.compile(f"{RESOURCE}@{NODE}")
 RULE = re.compile(
     f"(ban|pin|prefer):{RESOURCE}:{NODE}|priority:{RESOURCE}|"
+    f"(saves|reboots):[{VMS}]|"
     f"(apart|with|near|after):{RESOURCE}:{RESOURCE}|"
     f"({'|'.join(STRATEGIES)})(:[0-9]){{3}}")  # slots of n1, n2, n3
-COMMAND = re.compile(f"(move:[{VMS}](:{NODE})?|(un)?drain:{NODE}|balance)"
-                     r"(\+force)?")
+COMMAND = re.compile(f"(move:[{VMS}](:{NODE})?|(un)?drain:{NODE}|balance|"
+                     f"home:[{VMS}]:{NODE})" r"(\+force)?")
 LOCATIONS = {"ban": "-INFINITY", "pin": "INFINITY", "prefer": 50}
 COLOCATIONS = {"apart": "-INFINITY", "with": "INFINITY", "near": 500}
+# VMs that Pacemaker does not migrate. The tiny guest cannot shut down.
+STOP_ACTIONS = {"saves": "save", "reboots": "poweroff"}
+ASKING = ("move", "drain", "balance")
 PARTLY_DONE = 4  # undrain's exit code if a VM could not return
 
 State = collections.namedtuple("State", "where starts boots configuration")
@@ -74,6 +81,8 @@ def make_round(seed, number):
         rules.append(rng.choice(STRATEGIES) + "".join(
             f":{list(places.values()).count(node) + rng.choice((0, 0, 1, 2))}"
             for node in NODES))
+    rules += [f"{rng.choice(list(STOP_ACTIONS))}:{vm}" for vm in VMS
+              if rng.random() < 0.25]
     commands = []
     while len(commands) < 5:
         vm, node = rng.choice(VMS), rng.choice(list(places.values()))
@@ -85,16 +94,24 @@ def make_round(seed, number):
     return Round(number, places, rules, commands)
 
 
+def rebooted(before, after):
+    return {vm for vm, boots in before.boots.items()
+            if vm in before.where and boots != after.boots[vm]}
+
+
 class Tally:
     def __init__(self):
         self.rounds = 0
         self.commands = collections.Counter()  # by (name, was refused)
+        self.previews = collections.Counter()  # by whether it was compared
 
     def report(self):
         print(f"shown: admin: {self.rounds} rounds of constraints: " +
               ", ".join(f"{name} {self.commands[name, False]} done and "
                         f"{self.commands[name, True]} refused" for name in
-                        sorted({name for name, _ in self.commands})))
+                        sorted({name for name, _ in self.commands})) +
+              f"; {self.previews[True]} previews were right, and "
+              f"{self.previews[False]} had chosen other destinations")
 
 
 class Play:
@@ -111,6 +128,11 @@ class Play:
     def start(self):
         self.lab.protect(list(self.vms.values()), self.lab.dc)
         self.lab.wait_for_members()
+        for kind, key, *_ in (rule.split(":") for rule in self.round.rules):
+            if kind in STOP_ACTIONS:
+                self.lab.add(resources=self.primitive(self.ids[key], nvpairs(
+                    "instance_attributes", self.ids[key],
+                    {"stop_action": STOP_ACTIONS[kind]})))
         self.lab.add(resources="".join(self.primitive(name, nvpairs(
             "meta_attributes", name,
             {"target-role": "Started", "resource-stickiness": 200}))
@@ -137,6 +159,9 @@ class Play:
         if kind == "after":
             return {"constraints": f"<rsc_order {head} first='{second}' "
                     f"then='{first}'/>"}
+        if kind in STOP_ACTIONS:
+            return {"resources": self.primitive(first, nvpairs(
+                "meta_attributes", first, {"allow-migrate": "false"}))}
         if kind == "priority":
             return {"resources": self.primitive(first, nvpairs(
                 "meta_attributes", first, {"priority": 10}))}
@@ -177,30 +202,69 @@ class Play:
              for e in configuration.iterfind(path)])
 
     def victims(self, before, after, name, subject):
-        """A VM that was asked to move may be saved and restored on its way."""
+        """A VM that was asked to move may be saved and restored on its way,
+        or rebooted if it is configured so."""
         for resource, node in before.where.items():
             asked = subject == (node if name == "drain" else resource) or \
                 name in ("undrain", "balance") and \
                 after.where.get(resource) != node
             if resource not in after.where:
                 yield resource, "stopped"
-            elif before.boots.get(resource) != after.boots.get(resource):
+            elif resource in rebooted(before, after) and not (asked and any(
+                    rule.startswith("reboots:") and
+                    self.ids[rule[-1]] == resource
+                    for rule in self.round.rules)):
                 yield resource, "rebooted"
             elif not asked and \
                     before.starts.get(resource) != after.starts.get(resource):
                 yield resource, "restarted"
 
+    def preview(self, words, force, before):
+        """The Outcome that the command's preview predicts."""
+        done = self.lab.quickmig(self.lab.dc, *(
+            ["plan", *words[1:]] if words[0] == "move" else
+            [*words, "--dry-run", *["--force"] * force]), "--json")
+        if self.observe() != before:
+            raise Violation(f"the preview of {words[0]} changed the cluster")
+        outcome = previews.predict(json.loads(done.stdout), done.returncode,
+                                   before.where, force)
+        return outcome._replace(where={
+            name: node for name, node in outcome.where.items()
+            if name in self.ids.values()})
+
+    def check_preview(self, command, words, predicted, before, real):
+        """A command that chooses destinations goes by the nodes' load, which
+        may have changed since its preview."""
+        chosen = {"balance": self.vms,
+                  "move": words[1:] * (len(words) == 2),
+                  "drain": [vm for vm in self.vms
+                            if before.where.get(vm) == words[-1]]}
+        comparable = not (predicted.succeeds and real.succeeds) or all(
+            predicted.where.get(vm) == real.where.get(vm)
+            for vm in chosen.get(words[0], ()))
+        self.tally.previews[comparable] += 1
+        if comparable:
+            previews.compare(command, predicted, real)
+
     def check(self, command, before):
         """Returns the state after the command."""
         text, _, force = command.partition("+")
         name, *args = (self.ids.get(word, word) for word in text.split(":"))
-        done = self.lab.quickmig(self.lab.dc, name, *args,
+        words = ["set", args[0], "--home", args[1]] if name == "home" else \
+            [name, *args]
+        predicted = self.preview(words, bool(force), before)
+        done = self.lab.quickmig(self.lab.dc, *words,
                                  "--timeout", str(benchlab.patient(45)),
-                                 *["--yes"] * (name != "undrain"),
+                                 *["--yes"] * (name in ASKING),
                                  *["--force"] * bool(force))
         after, code = self.observe(), done.returncode
         say(f"    {command}: {after.where}")
         self.tally.commands[name, code != 0] += 1
+        self.check_preview(command, words, predicted, before, previews.Outcome(
+            code == 0, after.where, rebooted(before, after)))
+        for vm in rebooted(before, after):
+            if not re.search(f"{vm} will .*reboots the guest", done.stderr):
+                raise Violation(f"{command} rebooted {vm} without saying so")
         for victim, how in self.victims(before, after, name, *args[:1] or [0]):
             if not force or victim not in done.stdout + done.stderr:
                 raise Violation(f"invariant 9: {command} {how} {victim}")

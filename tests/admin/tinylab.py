@@ -316,7 +316,8 @@ class TinyLab(adminlab.AdminLab):
         joins just then makes it forget what runs."""
         self.delete("//constraints/*",
                     "//resources/primitive[@class='ocf']",
-                    "//nodes/node/instance_attributes",
+                    "//nodes/node/instance_attributes/"
+                    "nvpair[@name!='quickmig-node-key']",
                     "//nodes//nvpair[starts-with(@name, 'slots')]",
                     "//*[starts-with(@id, 'round-') and nvpair]")
         for node in self.nodes:
