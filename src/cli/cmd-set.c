@@ -112,10 +112,9 @@ cli_set_any(const cli_options *o, cli_output *out, GError **error)
     bool placement = o->priority != NULL || o->home != NULL ||
                      o->apart != NULL || o->after != NULL;
 
-    if (placement + (o->args[1] != NULL) + o->list != 1 ||
-        (placement && o->dry_run))
+    if (placement + (o->args[1] != NULL) + o->list != 1)
         return qm__fail_usage(
             error, "set: give --priority, --home, --apart or --after; or "
-                   "NAME=VALUE [--dry-run]; or --list");
+                   "NAME=VALUE; or --list");
     return placement ? cli_set(o, out, error) : set_parameters(o, out, error);
 }

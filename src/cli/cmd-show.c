@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "cmd-vm.h"
+#include "effects.h"
 #include "domain/hardware.h"
 #include "ops/vm/policy.h"
 #include "ops/status/vm-details.h"
@@ -153,11 +154,19 @@ cli_set(const cli_options *o, cli_output *out, GError **error)
                                        .home = o->home,
                                        .apart = o->apart,
                                        .after = o->after,
-                                       .force = o->force};
-    g_auto(qm_policy) policy = {0};
+                                       .force = o->force,
+                                       .dry_run = o->dry_run};
+    g_auto(qm_policy_result) r = {0};
 
-    if (!qm__op_set_policy(&o->op, &request, &policy, error))
+    if (!qm__op_set_policy(&o->op, &request, &r, error))
         return false;
-    print(o, NULL, NULL, &policy, out);
+    print(o, NULL, NULL, &r.policy, out);
+    cli_json_bool(out->json, "changed", r.changed);
+    cli_json_bool(out->json, "dry_run", o->dry_run);
+    cli_effects_json(out->json, "effects", r.effects);
+    if (!r.changed)
+        g_string_append(out->text, "Nothing to do: that is set already.\n");
+    else if (o->dry_run)
+        g_string_append(out->text, "Dry run: nothing was changed.\n");
     return true;
 }

@@ -90,7 +90,8 @@ def make_round(seed, number):
         commands += rng.choice((
             [f"move:{vm}{force}"], [f"move:{vm}:{rng.choice(NODES)}{force}"],
             [f"drain:{node}{force}", f"undrain:{node}"],
-            [f"drain:{node}", f"move:{vm}", f"undrain:{node}"], ["balance"]))
+            [f"drain:{node}", f"move:{vm}", f"undrain:{node}"], ["balance"],
+            [f"home:{vm}:{rng.choice(NODES)}{force}"]))
     return Round(number, places, rules, commands)
 
 

@@ -21,7 +21,7 @@ if wants_all "fixed sequences" "more rounds"; then
         --do "lun/lun attach edit-with-libvirt move-disk:qcow2 remove:confirmed move:live"
     "$run" --kind failover --only 12-16
     "$run" --kind placement --only 1-3 \
-        --do "placement a@n1 b@n1 c@n2 reboots:a saves:b drain:n1 undrain:n1 move:a:n2"
+        --do "placement a@n1 b@n1 c@n2 reboots:a saves:b drain:n1 undrain:n1 move:a:n2 home:c:n3"
 fi
 exec "$run" --seed 14 --steps 6 --only "$rounds" \
     --do "qcow2/dir move:slow-qemu share-fault:full share-fault:cut-off" \

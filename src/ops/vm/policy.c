@@ -13,6 +13,8 @@
 #include "pacemaker/simulate/simulation.h"
 #include "policy.h"
 #include "ops/lookup/vm-report.h"
+#include "ops/plan/planning.h"
+#include "ops/plan/reboots.h"
 
 #define HOME_SCORE  "500"
 #define APART_SCORE "-2000"
@@ -43,19 +45,14 @@ orders(const qm_cib_constraint *c, const char *then)
            g_str_has_prefix(c->id, QM_ORDER_PREFIX) && qm__same(c->then, then);
 }
 
-bool
-qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
-                GError **error)
+static void
+read_policy(const qm_cib *cib, const char *resource, qm_policy *ret)
 {
     g_autoptr(GStrvBuilder) apart = g_strv_builder_new();
     g_autoptr(GStrvBuilder) after = g_strv_builder_new();
     g_autofree char *home = g_strconcat(QM_HOME_PREFIX, resource, NULL);
-    g_autoptr(qm_cib) cib = NULL;
-    const qm_cib_rsc *r;
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
-        return false;
-    r = qm__cib_primitive(cib, resource);
     ret->priority =
         r != NULL ? (int) qm__cib_score(qm__cib_meta(cib, r, "priority")) : 0;
     QM_EACH (c, cib->constraints) {
@@ -68,7 +65,36 @@ qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
     }
     ret->after = g_strv_builder_end(after);
     ret->apart = g_strv_builder_end(apart);
+}
+
+bool
+qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
+                GError **error)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    read_policy(cib, resource, ret);
     return true;
+}
+
+static bool
+contains_all(GStrv list, GStrv others)
+{
+    for (; *others != NULL; others++)
+        if (!g_strv_contains((const char *const *) list, *others))
+            return false;
+    return true;
+}
+
+static bool
+is_same(const qm_policy *a, const qm_policy *b)
+{
+    return a->priority == b->priority && g_strcmp0(a->home, b->home) == 0 &&
+           contains_all(a->apart, b->apart) &&
+           contains_all(b->apart, a->apart) &&
+           contains_all(a->after, b->after) && contains_all(b->after, a->after);
 }
 
 /* --- changing ------------------------------------------------------------ */
@@ -121,7 +147,8 @@ edit(qm_draft *d, const change *c)
 }
 
 static bool
-check_effects(const qm_op_context *ctx, const change *c, GError **error)
+check_effects(const qm_op_context *ctx, const change *c, GPtrArray *effects,
+              GError **error)
 {
     g_autoptr(qm_simulation) s = NULL;
 
@@ -130,19 +157,34 @@ check_effects(const qm_op_context *ctx, const change *c, GError **error)
     edit(qm__simulation_edit(s), c);
     if (!qm__simulation_run(s, error))
         return false;
-    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s)) {
+    qm__effects_find_reboots(ctx, qm__simulation_effects(s), true);
+    QM_EACH_IN (qm_effect, e, qm__simulation_effects(s)) {
+        bool harmful = e->kind == QM_EFFECT_STOP ||
+                       (!e->fence && (e->kind == QM_EFFECT_RESTART ||
+                                      e->kind == QM_EFFECT_MOVE));
         g_autofree char *text = qm__effect_text(e);
 
-        if (!c->request->force &&
-            (e->kind == QM_EFFECT_STOP ||
-             (!e->fence &&
-              (e->kind == QM_EFFECT_RESTART || e->kind == QM_EFFECT_MOVE))))
+        if (harmful && !c->request->force)
             return qm__refuse(
                 error, "nothing was changed: %s; --force accepts that", text);
+        e->impact = harmful ? QM_IMPACT_HARMFUL : QM_IMPACT_SIDE;
         if (e->kind != QM_EFFECT_OTHER)
-            qm__op_progress(ctx, "%s", text);
+            g_ptr_array_add(effects, g_atomic_rc_box_acquire(e));
     }
     return true;
+}
+
+/* "a, b," is a and b.  @text may be NULL. */
+static GStrv
+split_names(const char *text)
+{
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    g_auto(GStrv) parts = g_strsplit(text != NULL ? text : "", ",", -1);
+
+    for (char **part = parts; *part != NULL; part++)
+        if (*g_strstrip(*part) != '\0')
+            g_strv_builder_add(names, *part);
+    return g_strv_builder_end(names);
 }
 
 /* Replaces the names in @vms by those of their resources. */
@@ -232,16 +274,15 @@ check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
 
 bool
 qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
-                  qm_policy *ret, GError **error)
+                  qm_policy_result *ret, GError **error)
 {
-    g_auto(GStrv) apart =
-        g_strsplit(request->apart != NULL ? request->apart : "", ",", -1);
-    g_auto(GStrv) after =
-        g_strsplit(request->after != NULL ? request->after : "", ",", -1);
+    g_auto(GStrv) apart = split_names(request->apart);
+    g_auto(GStrv) after = split_names(request->after);
+    g_auto(qm_policy) before = {0};
     g_autoptr(qm_vm_ref) ref = NULL;
     g_autoptr(qm_draft) d = NULL;
     change c = {.request = request, .apart = apart, .after = after};
-    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_cib) cib = NULL, edited = NULL;
 
     if (!qm__vm_ref_find_resource(ctx, request->vm, &ref, error) ||
         !qm__cib_load(qm__op_deadline(ctx), &cib, error))
@@ -252,9 +293,24 @@ qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
     c.cib = cib;
     d = qm__draft_new(cib);
     edit(d, &c);
-    return (!qm__draft_changed(d) ||
-            (check_effects(ctx, &c, error) && qm__draft_commit(d, error))) &&
-           qm__policy_read(ctx, c.resource, ret, error);
+    edited = qm__draft_model(d);
+    read_policy(cib, c.resource, &before);
+    read_policy(edited, c.resource, &ret->policy);
+    ret->changed = !is_same(&before, &ret->policy);
+    ret->effects = qm__effects_new();
+    if (!ret->changed)
+        return true;
+    if (!check_effects(ctx, &c, ret->effects, error))
+        return false;
+    qm__effects_announce(ctx, ret->effects, request->dry_run);
+    return request->dry_run || qm__draft_commit(d, error);
+}
+
+void
+qm__policy_result_clear(qm_policy_result *result)
+{
+    qm__policy_clear(&result->policy);
+    g_clear_pointer(&result->effects, g_ptr_array_unref);
 }
 
 void

@@ -28,15 +28,23 @@ typedef struct {
     const char *apart; /* VMs, separated by commas */
     const char *after; /* likewise */
     bool force;        /* even if resources would stop or restart */
+    bool dry_run;
 } qm_policy_request;
+
+typedef struct {
+    qm_policy policy;   /* with the change */
+    bool changed;       /* or would be, in a dry run */
+    GPtrArray *effects; /* qm_effect: what Pacemaker does because of it */
+} qm_policy_result;
 
 bool qm__policy_read(const qm_op_context *ctx, const char *resource,
                      qm_policy *ret, GError **error);
-/* Reports the migrations that Pacemaker will make because of it. */
 bool
 qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
-                  qm_policy *ret, GError **error);
+                  qm_policy_result *ret, GError **error);
 void qm__policy_clear(qm_policy *policy);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_policy, qm__policy_clear)
+void qm__policy_result_clear(qm_policy_result *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_policy_result, qm__policy_result_clear)
 
 #endif

@@ -19,6 +19,7 @@
 #include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
 #include "pacemaker/simulate/simulation.h"
+#include "ops/plan/reboots.h"
 #include "ops/registry.h"
 #include "set-params.h"
 #include "ops/remote/vault-contents.h"
@@ -117,13 +118,15 @@ simulate(setter *s, GError **error)
     if (!edit(s, qm__simulation_edit(sim), error) ||
         !qm__simulation_run(sim, error))
         return false;
+    qm__effects_find_reboots(s->ctx, qm__simulation_effects(sim), true);
     QM_EACH_IN (const qm_effect, e, qm__simulation_effects(sim)) {
         g_autofree char *text = qm__effect_text(e);
+        g_autofree char *done = qm__effect_announcement(e);
 
         if (e->kind != QM_EFFECT_START && e->kind != QM_EFFECT_MIGRATE &&
             !s->request->force)
             return qm__refuse(error, "%s (--force sets it anyway)", text);
-        qm__op_warn(s->ctx, "%s", text);
+        qm__op_warn(s->ctx, "%s", s->request->dry_run ? text : done);
     }
     return true;
 }
