@@ -98,7 +98,7 @@ survey_balance(const survey *s)
     g_autoptr(qm_balance) plan = NULL;
     int64_t since = age_of(uneven), last = age_of(done);
 
-    if (g_strcmp0(setting, "yes") == 0 && is_my_turn(s->plan, s->told, s->self))
+    if (qm__cib_bool(setting, false) && is_my_turn(s->plan, s->told, s->self))
         plan = qm__balance_plan(s->plan, NULL);
     if (plan == NULL || plan->shifts->len == 0) {
         (void) g_unlink(uneven); /* most often it is not there */

@@ -235,8 +235,9 @@ qm__move_admit(qm_mover *v, bool plain, GError **error)
         return false;
     g_strlcpy(v->job.name, request->vm, sizeof v->job.name);
     if (strcmp(v->job.source_name, v->job.target_name) == 0) {
+        (void) identify(v, NULL); /* else its resource ID names it */
         *v->result = (qm_move_result){.outcome = QM_MOVE_UNNEEDED,
-                                      .vm = g_strdup(request->vm),
+                                      .vm = g_strdup(v->job.name),
                                       .node = g_steal_pointer(&node)};
         return true;
     }
