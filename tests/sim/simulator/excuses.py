@@ -130,8 +130,9 @@ class Excuses:
         if verb == "protect" and job.code == 0:
             self.protected.add(vm)
         if verb in COLD_COMMANDS and guest and guest.runs_in:
-            is_pending = guest.boots == boots and self.cib.root.xpath(
-                "//*[@id=$id]", id=f"{vm}-reboot-shutdown")
+            is_pending = guest.boots == boots and (
+                not self.cluster.is_wanted(vm) or self.cib.root.xpath(
+                    "//*[starts-with(@id, $id)]", id=f"{vm}-reboot-"))
             if not is_pending and not self.is_being_shut_down(vm):
                 self.asked_off.discard(vm)
 
