@@ -11,6 +11,7 @@
 #include "engine/engine-private.h"
 #include "engine/give-way.h"
 #include "base/url.h"
+#include "engine/outage/libvirt-outage.h"
 #include "engine/migrate/transport.h"
 #include "engine/definition/disk-sources.h"
 
@@ -94,8 +95,11 @@ open_and_copy_vault(qm_engine *e, GError **error)
 static bool
 open_libvirt(qm_engine *e, GError **error)
 {
+    int64_t limit =
+        e->routine ? qm__deadline_in(2 * QM_LIBVIRT_BRIEFLY) : e->t.end;
+
     if (!qm__vm_open(e->params.hypervisor, qm__engine_uuid(e),
-                     qm__engine_call(e, e->t.end), &e->vm, error))
+                     qm__engine_call(e, MIN(limit, e->t.end)), &e->vm, error))
         return false;
     if (e->names_log)
         qm__log_set_context(qm_vault_get_info(e->vault)->name,

@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include <string.h>
 #include "base/daemon.h"
 #include "base/fail.h"
 #include "pacemaker/model/list.h"
@@ -52,26 +53,49 @@ connect_blind(qm_engine *e, const qm_local *note, int64_t deadline,
                        error);
 }
 
+/* False: the processes prove nothing.  An interrupted action may have left a
+ * paused guest, or a request that libvirt still carries out. */
+static bool
+state_by_process(const qm_engine *e, const uint8_t *uuid, qm_vm_state *ret)
+{
+    const char *uri = e->params.hypervisor;
+    g_autofree char *interrupted = qm__marker_get(uuid);
+    g_autoptr(GArray) uuids = NULL;
+    bool runs = false;
+
+    if ((uri != NULL && strstr(uri, ":///") == NULL) || interrupted != NULL ||
+        !qm__vm_processes(&uuids, NULL))
+        return false;
+    for (size_t i = 0; i < uuids->len; i++)
+        runs |= memcmp(uuids->data + i * QM_UUID_LEN, uuid, QM_UUID_LEN) == 0;
+    if (runs && qm__pause_is_ours(uuid))
+        return false;
+    *ret = runs ? QM_VM_RUNNING : QM_VM_NONE;
+    return true;
+}
+
 /* Afterwards e->vm is NULL unless libvirt has answered.  A libvirt that a file
  * server blocks is left to qm__engine_is_stalled(). */
 static bool
 find_state(qm_engine *e, const qm_local *note, qm_vm_state *ret, GError **error)
 {
     int64_t deadline = qm__engine_call(e, qm__engine_half(e));
+    g_autofree char *interrupted = qm__marker_get(note->uuid);
     g_autoptr(GError) why = NULL;
     g_autoptr(qm_mount) hung = NULL;
 
+    if (interrupted == NULL)
+        deadline = MIN(deadline, qm__deadline_in(QM_LIBVIRT_BRIEFLY));
     if (connect_blind(e, note, deadline, &why) &&
         qm__vm_get_state(e->vm, deadline, ret, &why))
         return true;
     g_clear_pointer(&e->vm, qm__vm_close);
     if (why->code == QM_ERROR_TIMEOUT)
         hung = qm__outage_of_node();
-    if (hung != NULL ||
-        !qm__state_by_process(e->params.hypervisor, note->uuid, ret))
+    if (hung != NULL || !state_by_process(e, note->uuid, ret))
         return qm__propagate(error, &why);
     if (*ret == QM_VM_RUNNING && qm__same(e->action, "monitor"))
-        qm__libvirt_outage_seen(why->message);
+        qm__libvirt_outage_seen(why);
     return true;
 }
 
@@ -128,8 +152,7 @@ end_guest(qm_engine *e, const qm_local *note, GError **error)
         if (requested)
             (void) qm__vm_kill(note->uuid,
                                QM_KILL_REQUESTED); /* checked next */
-        if (qm__state_by_process(e->params.hypervisor, note->uuid, &state) &&
-            state == QM_VM_NONE)
+        if (state_by_process(e, note->uuid, &state) && state == QM_VM_NONE)
             return true;
     }
     return connect_blind(e, note, qm__engine_call(e, e->t.end), error) &&

@@ -5,12 +5,10 @@
  * also ends after a reboot.
  */
 #include "config.h"
-#include <string.h>
 #include <unistd.h>
 #include "base/key-file.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "engine/engine-private.h"
 #include "events/event-log.h"
 #include "libvirt-outage.h"
 
@@ -21,12 +19,14 @@
 typedef struct {
     int64_t since, last; /* monotonic µs */
     bool reported;
+    bool lost_domain; /* libvirt answers, but does not know a running guest */
 } outage;
 
 static const qm_key keys[] = {
     QM_KEY("since", outage, since),
     QM_KEY("last", outage, last),
     QM_KEY("reported", outage, reported),
+    QM_KEY("lost_domain", outage, lost_domain),
     {0},
 };
 
@@ -46,26 +46,6 @@ qm__libvirt_answers(const char *uri, const uint8_t *uuid, int64_t deadline,
     return false;
 }
 
-/* An interrupted action may have left a paused guest, or a request that libvirt
- * still carries out. */
-bool
-qm__state_by_process(const char *uri, const uint8_t *uuid, qm_vm_state *ret)
-{
-    g_autofree char *interrupted = qm__marker_get(uuid);
-    g_autoptr(GArray) uuids = NULL;
-    bool runs = false;
-
-    if ((uri != NULL && strstr(uri, ":///") == NULL) || interrupted != NULL ||
-        !qm__vm_processes(&uuids, NULL))
-        return false;
-    for (size_t i = 0; i < uuids->len; i++)
-        runs |= memcmp(uuids->data + i * QM_UUID_LEN, uuid, QM_UUID_LEN) == 0;
-    if (runs && qm__pause_is_ours(uuid))
-        return false;
-    *ret = runs ? QM_VM_RUNNING : QM_VM_NONE;
-    return true;
-}
-
 static bool
 is_over(const outage *o)
 {
@@ -73,18 +53,19 @@ is_over(const outage *o)
 }
 
 void
-qm__libvirt_outage_seen(const char *cause)
+qm__libvirt_outage_seen(const GError *why)
 {
     g_autofree char *path = g_build_filename(qm__state_dir(), NOTE, NULL);
     g_autofree char *self = qm__ev_self();
     g_autofree char *text = g_strconcat(
-        "its guests keep running, but cannot be migrated or stopped: ", cause,
-        NULL);
+        "its guests keep running, but cannot be migrated or stopped: ",
+        why->message, NULL);
     outage o = {0};
 
     if (!qm__keys_load(path, NOTE, keys, &o) || is_over(&o))
         o.since = qm__now();
     o.last = qm__now();
+    o.lost_domain = why->code == QM_ERROR_MISMATCH;
     if (!o.reported && o.last - o.since >= REPORT_AT)
         o.reported = qm__ev_post(QM_EV_LIBVIRT_DOWN, self, NULL, text);
     (void) qm__keys_save(path, NOTE, keys, &o, NULL); /* or the next monitor */
@@ -97,9 +78,11 @@ qm__libvirt_outage_expire(void)
     g_autofree char *self = NULL;
     outage o = {0};
 
-    if (!qm__keys_load(path, NOTE, keys, &o) || !is_over(&o))
+    if (!qm__keys_load(path, NOTE, keys, &o) ||
+        ((o.reported || o.lost_domain) && !is_over(&o)))
         return;
     self = qm__ev_self();
-    qm__ev_resolve(QM_EV_LIBVIRT_UP, self, NULL);
+    if (o.reported)
+        qm__ev_resolve(QM_EV_LIBVIRT_UP, self, NULL);
     (void) unlink(path); /* else it is resolved again */
 }

@@ -165,15 +165,10 @@ class Availability:
         return (not node.up and self.world.corosync.quorate() and
                 self.cib.state(node).get("expected") == "member")
 
-    def awaits_hung_monitor(self, node):
-        return (node.up and self.world.libvirt[node.name].state == "freeze" and
-                self.world.controller.executors[node.name].queued)
-
     def awaits_fencing(self, node):
         """The stops of a node that shuts down cannot be postponed."""
         return (self.is_unclean(node) and not self.world.controller.fencing and
-                not any(self.is_leaving(n) or self.awaits_hung_monitor(n)
-                        for n in self.world.nodes.values()))
+                not any(map(self.is_leaving, self.world.nodes.values())))
 
     def strands_a_guest(self, node):
         guests = [q.guest for q in

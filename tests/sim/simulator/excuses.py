@@ -142,8 +142,7 @@ class Excuses:
             return
         for pair in self.cib.root[0].xpath(f".//{UNMANAGES}"):
             owner = pair.getparent().getparent()
-            if not (owner.tag == "primitive" and
-                    self.named & {owner.get("id"), "--all"}):
+            if owner.get("id") not in self.named:
                 self.fail(f"{owner.get('id') or 'every VM'} is unmanaged, but "
                           "no command has named it")
 

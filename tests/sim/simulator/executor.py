@@ -78,7 +78,6 @@ class Executor:
         self.world, self.node, self.cib = world, node, world.cib
         self.calls = itertools.count(1)
         self.busy = set()               # resources
-        self.queued = 0                 # actions that wait for a monitor
         self.monitors = {}              # resource: its recurring Action
         self.latest = {}                # resource: Action
         self.stop_parameters = {}       # resource: what its stop gets
@@ -183,9 +182,7 @@ class Executor:
             self.forget(resource)
             return True
         if resource in self.busy:
-            self.queued += 1
             yield lambda: resource not in self.busy
-            self.queued -= 1
         if action.name == "stop" and resource in self.stop_parameters:
             action.replace_parameters(self.stop_parameters[resource])
         self.latest[resource] = action
