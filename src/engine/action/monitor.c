@@ -187,7 +187,7 @@ refuse(qm_engine *e, bool probe, const qm_facts *facts, const qm_decision *d,
 }
 
 /* The vault, libvirt or the cluster has failed with @error, which says nothing
- * about the guest. */
+ * about the guest.  Afterwards e->vm may be NULL. */
 static bool
 ask_node(qm_engine *e, bool *ret_running, GError **error)
 {
@@ -284,7 +284,8 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
         g_autoptr(GError) why = NULL;
 
         if (look(e, probe, patient, ret_running, &why)) {
-            if (*ret_running && !probe && qm__sources_are_due(e)) {
+            if (*ret_running && !probe && e->vm != NULL &&
+                qm__sources_are_due(e)) {
                 qm__sources_watch(e);
                 return qm__files_watch(e, error);
             }
@@ -293,8 +294,8 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
             return true;
         }
         *ret_running = qm__engine_is_stalled(e, why) || runs_without_xml(e);
-        if (!*ret_running &&
-            (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) || !patient))
+        if (!*ret_running && (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
+                              !patient || e->vm == NULL))
             return qm__propagate(error, &why);
         g_usleep(LOOK_AGAIN);
     }

@@ -43,6 +43,7 @@ class Excuses:
         self.asked_off = set()          # VMs
         self.protected = set()          # VMs whose protect has succeeded
         self.named = set()              # all words of commands
+        self.all_named = False
 
     def fail(self, text):
         if self.cluster.active:
@@ -122,6 +123,9 @@ class Excuses:
         guest = self.world.guests.get(vm)
         boots = guest and guest.boots
         self.named.update(re.findall(r"[\w.-]+", " ".join(argv)))
+        self.all_named |= "protect --all" in " ".join(argv)
+        if "maintenance-mode" in argv:
+            self.named.add(None)
         if verb in COLD_COMMANDS:
             self.asked_off.add(vm)
         if verb == "poweroff" and guest:
@@ -142,7 +146,8 @@ class Excuses:
             return
         for pair in self.cib.root[0].xpath(f".//{UNMANAGES}"):
             owner = pair.getparent().getparent()
-            if owner.get("id") not in self.named:
+            if (owner.get("id") not in self.named and
+                    not (self.all_named and owner.tag == "primitive")):
                 self.fail(f"{owner.get('id') or 'every VM'} is unmanaged, but "
                           "no command has named it")
 
