@@ -230,13 +230,15 @@ restore_next(void *state)
     job *j = state;
     const qm_op_context *ctx = j->session.ctx;
     qm_lost_vm *vm = g_queue_pop_head(&j->queue);
+    bool created;
 
     qm__op_progress(ctx, "%s: restoring", vm->name);
-    if (create_vm(j, vm, &vm->error))
+    created = create_vm(j, vm, &vm->error);
+    if (created)
         qm__record_recovery(ctx, vm->resource, j->request->dir,
                             vm->backup.point);
-    if (vm->error == NULL && qm__settings_restore(ctx, vm->uuid, vm->resource,
-                                                  vm->settings, &vm->error))
+    if (created && qm__settings_restore(ctx, vm->uuid, vm->resource,
+                                        vm->settings, &vm->error))
         vm->state = QM_LOST_RESTORED;
     else
         qm__op_warn(ctx, "%s: %s", vm->name, vm->error->message);
