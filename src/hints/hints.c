@@ -222,6 +222,12 @@ qm__hints_cancelled(const qm_hints *h)
     return h != NULL && h->cancelled;
 }
 
+void
+qm__hints_cancel(qm_hints *h)
+{
+    h->cancelled = true;
+}
+
 /* Cancelling is the source's business: it tells the target. */
 bool
 qm__hints_check(qm_hints *h, GError **error)

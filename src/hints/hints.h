@@ -24,6 +24,8 @@ int qm__hints_fd(const qm_hints *h);
 bool qm__hints_check(qm_hints *h, GError **error);
 /* Has somebody cancelled it?  False for NULL. */
 bool qm__hints_cancelled(const qm_hints *h);
+/* As if a request to cancel had arrived. */
+void qm__hints_cancel(qm_hints *h);
 bool qm__hints_has_daemon(qm_hints *h, uint32_t node_id);
 void qm__hints_offer(qm_hints *h, const qm_offer *offer);
 

@@ -344,7 +344,7 @@ move_marked(qm_engine *e, const char *target, GError **error)
 {
     g_autoptr(GError) why = NULL;
     qm_node node;
-    bool done;
+    bool done, may_begin;
 
     if (!qm__engine_mark(e, error) || !is_done(e, &done, error))
         return false;
@@ -352,8 +352,8 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return qm__engine_clear(e, e->t.end, error);
     if (!qm__cluster_node(e->cluster, target, &node, error))
         return false;
-    if (qm__refusal_check(e, target, &why) && preflight(e, &node, &why) &&
-        save_for(e, &node, &why)) {
+    may_begin = qm__refusal_check(e, target, &why);
+    if (may_begin && preflight(e, &node, &why) && save_for(e, &node, &why)) {
         qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
         return true;
     }
@@ -366,6 +366,8 @@ move_marked(qm_engine *e, const char *target, GError **error)
         open_hints(e, &node);
         qm__hints_job(e->hints)->image_id = 0;
     }
+    if (!may_begin && why->code == QM_ERROR_CANCELLED)
+        qm__hints_cancel(e->hints);
     qm__hints_phase(e->hints,
                     g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED)
                         ? QM_PHASE_CANCELLED

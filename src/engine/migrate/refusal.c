@@ -18,6 +18,7 @@ typedef struct {
     uint64_t generation;
     int64_t time; /* monotonic µs */
     bool precopy; /* Pacemaker knows nothing of it */
+    bool cancelled;
     char target[256], cause[1024];
 } refusal;
 
@@ -25,6 +26,7 @@ static const qm_key keys[] = {
     QM_KEY("generation", refusal, generation),
     QM_KEY("time", refusal, time),
     QM_KEY("precopy", refusal, precopy),
+    QM_KEY("cancelled", refusal, cancelled),
     QM_KEY("target", refusal, target),
     QM_KEY("cause", refusal, cause),
     {0},
@@ -36,11 +38,12 @@ qm__refusal_record(qm_engine *e, const char *target, const GError *why)
     g_autofree char *path = qm__vm_path(qm__engine_uuid(e), NOTE);
     refusal r = {.generation = e->record.generation,
                  .time = qm__now(),
-                 .precopy = e->precopy};
+                 .precopy = e->precopy,
+                 .cancelled = e->precopy && qm__hints_cancelled(e->hints)};
 
     g_strlcpy(r.target, target, sizeof r.target);
     g_strlcpy(r.cause, why->message, sizeof r.cause);
-    if (qm__state_is_refused(why->message))
+    if (r.cancelled || qm__state_is_refused(why->message))
         (void) qm__keys_save(path, NOTE, keys, &r, NULL); /* else it is tried */
     else
         qm__refusal_forget(qm__engine_uuid(e));
@@ -62,7 +65,8 @@ qm__refusal_check(qm_engine *e, const char *target, GError **error)
     refusal r;
 
     return !load(e, e->began, &r) || strcmp(r.target, target) != 0 ||
-           qm__fail(error, QM_ERROR_REFUSED, "%s", r.cause);
+           qm__fail(error, r.cancelled ? QM_ERROR_CANCELLED : QM_ERROR_REFUSED,
+                    "%s", r.cause);
 }
 
 void

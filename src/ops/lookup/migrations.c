@@ -35,7 +35,7 @@ entry_for(GArray *moves, const qm_job *job)
             continue;
         /* A newer attempt for the same VM is another move. */
         if (qm__job_compare(job, known) > 0)
-            *m = none;
+            *m = (qm_migration){.cancelling = m->cancelling};
         return qm__job_compare(job, known) >= 0 ? m : NULL;
     }
     g_array_append_val(moves, none);
@@ -45,8 +45,10 @@ entry_for(GArray *moves, const qm_job *job)
 static void
 record_message(GArray *moves, const qm_message *message)
 {
-    qm_migration *m;
+    qm_migration *m = qm__migrations_of(moves, message->job.uuid);
 
+    if (message->kind == QM_MESSAGE_CANCEL && m != NULL)
+        m->cancelling = true;
     if (message->kind != QM_MESSAGE_PROGRESS)
         return;
     m = entry_for(moves, &message->job);

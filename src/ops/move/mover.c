@@ -23,6 +23,7 @@
 #define IDLE         (60 * QM_S) /* for all that Pacemaker does */
 
 #define NOT_WANTED "was overruled: the VM was unmanaged or banned meanwhile"
+#define BY_REQUEST "was stopped by quickmig cancel"
 #define TOO_LONG   "took longer than its --timeout"
 
 void
@@ -217,8 +218,15 @@ qm__mover_cancel(qm_mover *v, const char *why)
 static bool
 check_cancel(qm_mover *v, GError **error)
 {
+    const qm_migration *m = qm__mover_reports(v);
+
     if (v->cancelled == NULL && qm__op_cancelled(v->ctx))
         qm__mover_cancel(v, "was interrupted");
+    else if (v->cancelled == NULL && v->stage != QM_STAGE_PRECOPY &&
+             m != NULL && m->cancelling && m->has_source &&
+             (m->source.phase < QM_PHASE_COMMITTED ||
+              m->source.phase == QM_PHASE_CANCELLED))
+        qm__mover_cancel(v, BY_REQUEST);
     else if (v->cancelled == NULL && qm__passed(v->deadline))
         qm__mover_cancel(v, TOO_LONG);
     if (!qm__op_abandoned(v->ctx) && !qm__passed(v->deadline))
@@ -287,6 +295,22 @@ leave_constraint(qm_mover *v)
     v->constrained = false;
 }
 
+/* Pacemaker knows nothing of a pre-copy.  If it has the constraint, it may be
+ * about to start the migration that was just cancelled. */
+static bool
+may_start_over(qm_mover *v, const qm_migration *m)
+{
+    if (v->cancelled == NULL || m == NULL || !m->has_source ||
+        m->source.phase != QM_PHASE_CANCELLED)
+        return false;
+    if (v->constrained) {
+        remove_constraint(v);
+        v->watch_until = qm__deadline_in(WITHDRAWN);
+    }
+    return !qm__passed(v->watch_until) &&
+           qm__dc_state(qm__deadline_in(CALL)) != QM_DC_IDLE;
+}
+
 /* Has the move ended?  A VM on the destination may be pulled back by resources
  * that are still moving; one elsewhere may still be migrating. */
 static bool
@@ -295,6 +319,8 @@ has_ended(qm_mover *v, const qm_migration *m, const qm_arrival *at)
     bool there = g_strcmp0(at->node, v->job.target_name) == 0;
     bool waited = v->idle || qm__passed(v->begin_by);
 
+    if (may_start_over(v, m))
+        return false;
     if (at->node != NULL
             ? !qm__migration_is_outcome(m, &v->job, at->node, waited)
             : !at->nowhere || !waited)
