@@ -13,6 +13,7 @@
 #include "resource-wait.h"
 #include "base/timeouts.h"
 
+#define RECHECK (2 * QM_S)
 #define SETTLED (10 * QM_S) /* for the nodes to publish where it can run */
 
 /* OCF 1.1 */
@@ -188,7 +189,10 @@ qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
             return qm__fail(error, QM_ERROR_IO,
                             "%s has failed to start; crm_mon -1rf shows why",
                             id);
-        if (qm__passed(check_at) && has_settled_short(ctx, id, what))
+        if (!qm__passed(check_at))
+            continue;
+        check_at = qm__deadline_in(RECHECK);
+        if (has_settled_short(ctx, id, what))
             return qm__fail(
                 error, QM_ERROR_IO,
                 "Pacemaker does not %s %s; quickmig status shows why",
