@@ -304,3 +304,10 @@ qm__seen_ago(const uint8_t *uuid)
 
     return then > 0 && then <= qm__now() ? qm__now() - then : INT64_MAX;
 }
+
+bool
+qm__engine_need_cluster(qm_engine *e, GError **error)
+{
+    return e->cluster != NULL ||
+           qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster, error);
+}

@@ -140,6 +140,8 @@ bool qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid);
 void qm__engine_need_fencing(qm_engine *e);
 /* Sets the marker of an action under way; done: it came to its end. */
 bool qm__engine_mark(qm_engine *e, GError **error);
+/* Opens e->cluster, if the engine's open has not got that far. */
+bool qm__engine_need_cluster(qm_engine *e, GError **error);
 void qm__engine_done(qm_engine *e);
 /* Deadline of one short call within @limit. */
 int64_t qm__engine_call(const qm_engine *e, int64_t limit);

@@ -212,6 +212,17 @@ qm__vm_process(const char *uuid_text, pid_t *ret_pid, GError **error)
     return true;
 }
 
+bool
+qm__vm_has_process(const uint8_t *uuid, bool *ret, GError **error)
+{
+    pid_t pid;
+
+    if (!qm__vm_process(QM_UUID_TEXT(uuid), &pid, error))
+        return false;
+    *ret = pid != 0;
+    return true;
+}
+
 int64_t
 qm__vm_started(const uint8_t *uuid)
 {

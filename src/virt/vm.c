@@ -69,9 +69,15 @@ ask_libvirt(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
 }
 
 bool
+qm__uri_is_local(const char *uri)
+{
+    return uri == NULL || strstr(uri, ":///") != NULL;
+}
+
+bool
 qm__vm_is_near(const qm_vm *vm)
 {
-    return vm->uri == NULL || strstr(vm->uri, ":///") != NULL;
+    return qm__uri_is_local(vm->uri);
 }
 
 static bool

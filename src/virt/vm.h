@@ -61,6 +61,10 @@ int64_t qm__vm_started(const uint8_t *uuid);
  * waits to unlock its files; by then /proc lists neither those nor its
  * arguments, and libvirt still calls it running. */
 bool qm__vm_is_exiting(const uint8_t *uuid);
+/* Is that libvirt on this host?  @uri NULL: the default. */
+bool qm__uri_is_local(const char *uri);
+/* Does its QEMU run on this host?  Fails if that is unknown. */
+bool qm__vm_has_process(const uint8_t *uuid, bool *ret, GError **error);
 /* The VMs whose QEMUs run on this host, whatever libvirt knows: UUIDs
  * (QM_UUID_LEN bytes each, unref it). */
 bool qm__vm_processes(GArray **ret_uuids, GError **error);

@@ -9,4 +9,4 @@ cd "$(dirname "$0")" || exit
 echo "omitted: the longer scenarios" >&2
 exec ./run management/{libvirtd-stopped-without-quickmigd,poweroff-without-libvirtd} \
     management/{crash-without-libvirtd,stop-waits-for-libvirtd,clock-behind,restart-loop} \
-    management/stays-where-it-has-started
+    management/{stays-where-it-has-started,shutdown-without-libvirtd}

@@ -284,8 +284,7 @@ postpone_for_disk(qm_engine *e, GError **error)
     qm_local vm;
 
     return qm__engine_identify(e, &vm) && !is_poweroff(e, &vm) &&
-           (e->cluster != NULL || qm__cluster_open(qm__engine_call(e, e->t.end),
-                                                   &e->cluster, NULL)) &&
+           qm__engine_need_cluster(e, NULL) &&
            postpone(e, &vm, "", "one of its disks is unreachable", error);
 }
 
@@ -300,10 +299,7 @@ await_unlocked_files(qm_engine *e, GError **error)
     if (!qm__engine_identify(e, &vm) || vm.generation == 0)
         return true;
     while ((hung = qm__outage_without_locks(e->params.vault)) != NULL) {
-        if (!qm__engine_is_patient(e) &&
-            (e->cluster != NULL ||
-             qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster,
-                              NULL)) &&
+        if (!qm__engine_is_patient(e) && qm__engine_need_cluster(e, NULL) &&
             postpone_for_server(e, &vm, hung, error))
             return false;
         if (!qm__poll_again(2 * POLL, e->t.work))

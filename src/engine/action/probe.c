@@ -188,8 +188,7 @@ qm__engine_never_here(qm_engine *e, GError **error)
 
     if (e->cluster == NULL)
         return unsure(error, "the cluster does not answer");
-    if (e->params.hypervisor != NULL &&
-        strstr(e->params.hypervisor, ":///") == NULL)
+    if (!qm__uri_is_local(e->params.hypervisor))
         return unsure(error, "its libvirt is on another host");
     if (is_only_loading(e))
         return vault_agrees(e, error);

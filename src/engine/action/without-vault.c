@@ -23,6 +23,7 @@
 #include "engine/outage/share-outage.h"
 #include "engine/record/guest-events.h"
 
+#define POLL     (500 * QM_MS)
 #define SEEN_FOR (60 * QM_S)
 
 bool
@@ -36,14 +37,6 @@ qm__engine_started_here(qm_engine *e)
     return true;
 }
 
-/* The engine's open may have ended anywhere. */
-static bool
-need_cluster(qm_engine *e, GError **error)
-{
-    return e->cluster != NULL ||
-           qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster, error);
-}
-
 static bool
 connect_blind(qm_engine *e, const qm_local *note, int64_t deadline,
               GError **error)
@@ -53,22 +46,21 @@ connect_blind(qm_engine *e, const qm_local *note, int64_t deadline,
                        error);
 }
 
-/* False: the processes prove nothing.  An interrupted action may have left a
- * paused guest, or a request that libvirt still carries out. */
+/* False: the processes prove nothing.  An @interrupted action may have left a
+ * paused guest.  Unless it was sending the guest away, libvirt may also still
+ * create one for it. */
 static bool
-state_by_process(const qm_engine *e, const uint8_t *uuid, qm_vm_state *ret)
+state_by_process(const qm_engine *e, const uint8_t *uuid,
+                 const char *interrupted, qm_vm_state *ret)
 {
-    const char *uri = e->params.hypervisor;
-    g_autofree char *interrupted = qm__marker_get(uuid);
-    g_autoptr(GArray) uuids = NULL;
-    bool runs = false;
+    bool runs;
 
-    if ((uri != NULL && strstr(uri, ":///") == NULL) || interrupted != NULL ||
-        !qm__vm_processes(&uuids, NULL))
+    if (!qm__uri_is_local(e->params.hypervisor) ||
+        !qm__vm_has_process(uuid, &runs, NULL))
         return false;
-    for (size_t i = 0; i < uuids->len; i++)
-        runs |= memcmp(uuids->data + i * QM_UUID_LEN, uuid, QM_UUID_LEN) == 0;
-    if (runs && qm__pause_is_ours(uuid))
+    if (runs ? interrupted != NULL || qm__pause_is_ours(uuid)
+             : interrupted != NULL && !qm__same(interrupted, "migrate_to") &&
+                   !qm__same(interrupted, "precopy"))
         return false;
     *ret = runs ? QM_VM_RUNNING : QM_VM_NONE;
     return true;
@@ -92,7 +84,7 @@ find_state(qm_engine *e, const qm_local *note, qm_vm_state *ret, GError **error)
     g_clear_pointer(&e->vm, qm__vm_close);
     if (why->code == QM_ERROR_TIMEOUT)
         hung = qm__outage_of_node();
-    if (hung != NULL || !state_by_process(e, note->uuid, ret))
+    if (hung != NULL || !state_by_process(e, note->uuid, interrupted, ret))
         return qm__propagate(error, &why);
     if (*ret == QM_VM_RUNNING && qm__same(e->action, "monitor"))
         qm__libvirt_outage_seen(why);
@@ -106,8 +98,8 @@ qm__engine_ended_here(qm_engine *e)
     g_auto(qm_local) note = {0};
 
     return qm__local_read(e->params.vault, &note, NULL) &&
-           need_cluster(e, NULL) && find_state(e, &note, &state, NULL) &&
-           state == QM_VM_NONE;
+           qm__engine_need_cluster(e, NULL) &&
+           find_state(e, &note, &state, NULL) && state == QM_VM_NONE;
 }
 
 /* Running, or paused by an administrator.  After an interrupted action a paused
@@ -141,25 +133,51 @@ ask_guest(qm_engine *e, const uint8_t *uuid, GError **error)
     return qm__stop_may_lose_memory(e, error);
 }
 
+/* Its stop cannot be postponed, and a failed one gets the node fenced.  So it
+ * waits for libvirt as long as it can. */
+static bool
+leaves_without_libvirt(qm_engine *e, const uint8_t *uuid)
+{
+    bool leaving;
+
+    if (!e->scheduled ||
+        !qm__cluster_shutting_down(e->cluster, qm__engine_call(e, e->t.end),
+                                   &leaving, NULL) ||
+        !leaving)
+        return false;
+    while (!qm__libvirt_answers(e->params.hypervisor, uuid,
+                                qm__engine_call(e, qm__engine_half(e)), NULL)) {
+        if (!qm__engine_is_patient(e))
+            return true;
+        g_usleep(POLL);
+    }
+    return false;
+}
+
 /* A power-off needs no libvirt, and neither does a QEMU that has ended. */
 static bool
 end_guest(qm_engine *e, const qm_local *note, GError **error)
 {
-    bool requested = e->params.stop_action == QM_STOP_POWEROFF;
+    qm_kill_reason reason = e->params.stop_action == QM_STOP_POWEROFF
+                                ? QM_KILL_REQUESTED
+                                : QM_KILL_NO_STOP;
+    g_autofree char *interrupted = qm__marker_get(note->uuid);
     qm_vm_state state;
 
-    if (find_state(e, note, &state, NULL) && e->vm == NULL) {
-        if (requested)
-            (void) qm__vm_kill(note->uuid,
-                               QM_KILL_REQUESTED); /* checked next */
-        if (state_by_process(e, note->uuid, &state) && state == QM_VM_NONE)
+    (void) find_state(e, note, &state, NULL); /* e->vm is the result */
+    if (e->vm == NULL) {
+        if ((reason == QM_KILL_REQUESTED ||
+             leaves_without_libvirt(e, note->uuid)) &&
+            qm__vm_kill(note->uuid, reason) > 0)
+            qm__engine_report(e, "destroy", "QEMU killed without libvirt: %s",
+                              qm__kill_reason_text(reason));
+        if (state_by_process(e, note->uuid, interrupted, &state) &&
+            state == QM_VM_NONE)
             return true;
     }
     return connect_blind(e, note, qm__engine_call(e, e->t.end), error) &&
            ask_guest(e, note->uuid, error) &&
-           qm__engine_destroy(e, note->uuid,
-                              requested ? QM_KILL_REQUESTED : QM_KILL_NO_STOP,
-                              e->t.end, error);
+           qm__engine_destroy(e, note->uuid, reason, e->t.end, error);
 }
 
 static bool
@@ -189,7 +207,7 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
 
     if (!qm__engine_lock_vm(e, note->uuid, QM_WORKER_REAP, e->t.fallback,
                             error) ||
-        !need_cluster(e, error) || !end_blind(e, note, error))
+        !qm__engine_need_cluster(e, error) || !end_blind(e, note, error))
         return false;
     /* A guessed generation must not be released: it may be used later. */
     if (note->generation == 0) {
@@ -257,7 +275,8 @@ vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
 {
     qm_vm_state state;
 
-    (void) need_cluster(e, NULL); /* for a probe; the guest does without */
+    (void) qm__engine_need_cluster(
+        e, NULL); /* for a probe; the guest does without */
     if (!find_state(e, note, &state, error) || !holds_disks(e, note, error))
         return false;
     return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&

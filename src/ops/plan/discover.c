@@ -61,7 +61,7 @@ read_cluster(const qm_op_context *ctx, qm_discovery *d)
 static qm_file_place_fn
 place_for(const char *uri)
 {
-    return strstr(uri, ":///") != NULL ? qm__file_place_here : NULL;
+    return qm__uri_is_local(uri) ? qm__file_place_here : NULL;
 }
 
 void

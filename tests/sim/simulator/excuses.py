@@ -12,8 +12,7 @@ from .kernel import Failure
 from .record import OFF, RESTORING, SAVED, read_record
 
 # Seconds.
-LAST_STOP_WAITS = 100           # for storage: a third of its timeout
-LAST_STOP_YIELDS = 30           # the same, if a failover waits for it
+LAST_STOP_YIELDS = 30           # to a failover that waits for it
 RECONNECT_LIMIT = 120           # the parameter's default
 
 COLD_COMMANDS = "poweroff", "shutdown", "reboot"
@@ -96,15 +95,18 @@ class Excuses:
                     id=qemu.name):
                 self.killing(qemu)
 
-    def stopping(self, vm, node, job):
-        """A node that shuts down without storage cannot save its guests."""
+    def stopping(self, vm, node, job, timeout):
+        """A node that shuts down without storage or libvirtd cannot save its
+        guests."""
         def holds_up_failover():
-            return (self.world.kernel.now - node.cut_at >= LAST_STOP_YIELDS and
+            since = (node.cut_at if node.cut
+                     else self.world.libvirt[node.name].changed_at)
+            return (self.world.kernel.now - since >= LAST_STOP_YIELDS and
                     any(map(self.cluster.is_unclean,
                             self.world.nodes.values())))
         latest = self.world.guest(vm).latest
-        yield job.ended, LAST_STOP_WAITS
-        if (node.cut and self.cluster.is_leaving(node) and
+        yield job.ended, timeout / 3
+        if (not self.cluster.works(node) and self.cluster.is_leaving(node) and
                 (not job.ended() or holds_up_failover())):
             self.world.inbox.killed[vm] += 1
             if (latest and latest.node is node and

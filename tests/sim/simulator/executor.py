@@ -153,10 +153,11 @@ class Executor:
             *(f"OCF_RESKEY_{k}={v}" for k, v in action.given.items()),
             f"OCF_RESOURCE_INSTANCE={action.resource}",
             f"{DIR}/bin/ocf/{action.primitive['type']}", action.name])
+        timeout = int(action.meta("timeout")) / 1000
         if action.is_vm and action.name == "stop":
             self.world.kernel.start(self.world.excuses.stopping(
-                action.resource, self.node, job))
-        yield job.ended, int(action.meta("timeout")) / 1000
+                action.resource, self.node, job, timeout))
+        yield job.ended, timeout
         self.busy.discard(action.resource)
         what = f"{action.name} of {action.resource}"
         self.world.log(f"{what} on {self.node.name} returns {job.code}")

@@ -37,6 +37,7 @@ class Libvirt:
         self.defined = {}               # UUID: XML tree
         self.listeners = []
         self.state = "start"            # or "stop", "freeze"
+        self.changed_at = 0             # when it stopped working
 
     def serve(self, call, *args):
         if self.state == "freeze":

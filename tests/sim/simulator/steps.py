@@ -229,7 +229,10 @@ class Steps:
             self.world.nodes[name].set_cut(True)
 
     def do_daemon(self, name, state):
-        self.world.libvirt[name].state = state
+        libvirt = self.world.libvirt[name]
+        if libvirt.state == "start":
+            libvirt.changed_at = self.world.kernel.now
+        libvirt.state = state
 
     def do_clock(self, name, seconds):
         node = self.world.nodes[name]

@@ -230,7 +230,7 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         .tls = link->options.tls,
         .channels = channels(e),
         .leaves_early = true,
-        .source_here = strstr(e->params.hypervisor, ":///") != NULL,
+        .source_here = qm__uri_is_local(e->params.hypervisor),
     };
     if (can_use_vault(e) &&
         !qm__virt_migration_may_send(&link->options, link->resident, error))
