@@ -111,7 +111,8 @@ cancel_copying() {
     local moving watching
     remember
     say "--- cancelled while it is copied ahead"
-    slow
+    # crm_mon shows only a pre-copy that has lasted for ten seconds.
+    lab limit "$HERE" 20mbit storage
     on "$HERE" quickmig move vm1 "$THERE" >"$QM_LAB_DIR/move.out" 2>&1 &
     lab_wait_until 30 _phase_is copy || die "it does not copy"
     moving=$!
