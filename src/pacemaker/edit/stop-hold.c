@@ -20,13 +20,21 @@ hold_id(const char *resource, uint32_t node)
     return g_strdup_printf("%s-stop-postponed-%u", resource, (unsigned) node);
 }
 
+/* Once its failure-timeout has passed, a monitor runs, whose failure replaces
+ * the stop's.  The scheduler then finds the failed stop as the last action. */
 static const qm_cib_action *
 failed_stop(const qm_cib *cib, const char *resource, const char *node)
 {
     const qm_cib_action *a =
         qm__cib_action(cib, resource, node, "last_failure");
 
-    return a != NULL && qm__same(a->operation, "stop") ? a : NULL;
+    if (a != NULL && qm__same(a->operation, "stop"))
+        return a;
+    a = qm__cib_action(cib, resource, node, "last");
+    return a != NULL && qm__same(a->operation, "stop") &&
+                   a->status != QM_EXEC_PENDING && a->rc != 0
+               ? a
+               : NULL;
 }
 
 /* An operation without attributes changes nothing, so it can stay. */
