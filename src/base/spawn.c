@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <spawn.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -95,9 +96,8 @@ reap(pid_t pid, int64_t deadline, int *ret_status)
     }
 }
 
-/* A file without a name that holds @input, to be read from its beginning. */
-static int
-input_file(const char *input)
+int
+qm__input_file(const char *input)
 {
     size_t length = strlen(input), done = 0;
     int fd = memfd_create("input", MFD_CLOEXEC);
@@ -135,31 +135,73 @@ need_exit_codes(void)
         (void) signal(SIGCHLD, SIG_DFL);
 }
 
+/* Unlike GLib's fork(), this neither copies the page tables nor stops the
+ * caller's other threads.  @fds: its descriptors 0 to 2.  Returns an errno. */
+static int
+spawn_plain(const char *const *argv, const int fds[3], pid_t *ret_pid)
+{
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    sigset_t defaults;
+    int code = posix_spawn_file_actions_init(&files);
+
+    if (code != 0)
+        return code;
+    (void) posix_spawnattr_init(&attributes); /* these cannot fail */
+    (void) sigfillset(&defaults);
+    (void) posix_spawnattr_setsigdefault(&attributes, &defaults);
+    (void) posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
+    for (int i = 0; i < 3 && code == 0; i++)
+        code = fds[i] >= 0 ? posix_spawn_file_actions_adddup2(&files, fds[i], i)
+                           : posix_spawn_file_actions_addopen(
+                                 &files, i, "/dev/null", O_RDONLY, 0);
+    if (code == 0)
+        code = posix_spawn_file_actions_addclosefrom_np(&files, 3);
+    if (code == 0)
+        code = posix_spawnp(ret_pid, argv[0], &files, &attributes,
+                            (char *const *) argv, environ);
+    (void) posix_spawnattr_destroy(&attributes);
+    (void) posix_spawn_file_actions_destroy(&files);
+    return code;
+}
+
+static bool
+spawn(const program *p, const int fds[3], pid_t *ret_pid, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    int code = 0;
+
+    if (p->setup == NULL && p->environment == NULL)
+        code = spawn_plain(p->argv, fds, ret_pid);
+    else if (!g_spawn_async_with_fds(
+                 p->environment != NULL ? "/" : NULL, (char **) p->argv,
+                 p->environment,
+                 G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, p->setup,
+                 NULL, ret_pid, fds[0], fds[1], fds[2], &why))
+        code = g_error_matches(why, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT) ? ENOENT
+                                                                        : EIO;
+    return code == 0 ||
+           qm__fail(error, code == ENOENT ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
+                    "cannot run %s: %s", p->argv[0],
+                    why != NULL ? why->message : g_strerror(code));
+}
+
 static bool
 start(const program *p, pid_t *ret_pid, stream streams[2], GError **error)
 {
     const char *const *argv = p->argv;
     /* Both pipes, and the child's standard input. */
     int fds[5] = {-1, -1, -1, -1, -1};
-    g_autoptr(GError) cause = NULL;
 
     need_exit_codes();
     if (pipe2(fds, O_CLOEXEC) < 0 || pipe2(fds + 2, O_CLOEXEC) < 0 ||
-        (p->input != NULL && (fds[4] = input_file(p->input)) < 0)) {
+        (p->input != NULL && (fds[4] = qm__input_file(p->input)) < 0)) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot run %s: %s", argv[0],
                     g_strerror(errno));
         close_all(fds, 5);
         return false;
     }
-    if (!g_spawn_async_with_fds(
-            p->environment != NULL ? "/" : NULL, (char **) argv, p->environment,
-            G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD, p->setup, NULL,
-            ret_pid, fds[4], fds[1], fds[3], &cause)) {
-        g_set_error(error, QM_ERROR,
-                    g_error_matches(cause, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT)
-                        ? QM_ERROR_NOT_FOUND
-                        : QM_ERROR_IO,
-                    "cannot run %s: %s", argv[0], cause->message);
+    if (!spawn(p, (int[]){fds[4], fds[1], fds[3]}, ret_pid, error)) {
         close_all(fds, 5);
         return false;
     }

@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <sched.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/sysinfo.h>
@@ -19,19 +20,37 @@
 
 #define CPUS 4
 
+/* @built: PATH_MAX bytes. */
+static const char *
+find_program(const char *path, char *built)
+{
+    static const char helpers[] = QM_LIBEXECDIR "/quickmig/";
+
+    if (strncmp(path, helpers, strlen(helpers)) != 0 &&
+        strcmp(path, QM_SBINDIR "/quickmigd") != 0)
+        return path;
+    (void) snprintf(built, PATH_MAX, SIM_DIR "/bin%s", strrchr(path, '/'));
+    return built;
+}
+
 int
 execve(const char *path, char *const argv[], char *const environment[])
 {
-    static const char helpers[] = QM_LIBEXECDIR "/quickmig/";
     char built[PATH_MAX];
 
-    if (strncmp(path, helpers, strlen(helpers)) == 0 ||
-        strcmp(path, QM_SBINDIR "/quickmigd") == 0) {
-        (void) snprintf(built, sizeof built, SIM_DIR "/bin%s",
-                        strrchr(path, '/'));
-        path = built;
-    }
-    return execvpe(path, argv, environment);
+    return execvpe(find_program(path, built), argv, environment);
+}
+
+int
+posix_spawnp(pid_t *ret_pid, const char *path,
+             const posix_spawn_file_actions_t *files,
+             const posix_spawnattr_t *attributes, char *const argv[],
+             char *const environment[])
+{
+    char built[PATH_MAX];
+
+    return REAL(posix_spawnp)(ret_pid, find_program(path, built), files,
+                              attributes, argv, environment);
 }
 
 int
