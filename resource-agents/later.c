@@ -19,6 +19,7 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "agent.h"
+#include "launch.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/state/worker.h"
 
@@ -36,9 +37,10 @@ leave_group(gpointer data)
 static bool
 spawn(const char *action, GPid *ret_pid, GError **error)
 {
-    char program[] = "/proc/self/exe", name[] = "VirtualMachine";
+    char self[] = "/proc/self/exe", agent[] = QM_AGENT_PROGRAM;
+    char name[] = "VirtualMachine";
     g_autofree char *what = g_strdup(action);
-    char *argv[] = {program, name, what, NULL};
+    char *argv[] = {qm__is_launched() ? agent : self, name, what, NULL};
     g_auto(GStrv) environment =
         g_environ_setenv(g_get_environ(), LATER, "yes", TRUE);
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 # ocf:quickmig:VirtualMachine.  The objects are a library of their own, so
-# that tests run actions without main(), and quickmigd runs monitors.  Pacemaker
+# that tests run actions without main(), and quickmigd can fork them.  Pacemaker
 # finds the front, and that the agent.
 
 noinst_LTLIBRARIES += resource-agents/libqmagent.la
@@ -11,8 +11,9 @@ resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/failed-monitor.c \
 	resource-agents/failure.c \
 	resource-agents/later.c \
+	resource-agents/launch.c \
+	resource-agents/launch.h \
 	resource-agents/metadata.c \
-	resource-agents/monitors.h \
 	resource-agents/run.c \
 	resource-agents/stop-params.c \
 	resource-agents/watchdog.c \
@@ -33,7 +34,10 @@ resource_agents_quickmig_handover_LDFLAGS = $(AM_LDFLAGS) $(PIE_LDFLAGS)
 resource_agents_quickmig_handover_LDADD = resource-agents/libqmagent.la
 
 agent_PROGRAMS = resource-agents/front/VirtualMachine
-resource_agents_front_VirtualMachine_SOURCES = resource-agents/front/main.c
+resource_agents_front_VirtualMachine_SOURCES = \
+	resource-agents/front/main.c \
+	resource-agents/launch.c \
+	$(NULL)
 resource_agents_front_VirtualMachine_CFLAGS = $(AM_CFLAGS) $(PIE_CFLAGS)
 resource_agents_front_VirtualMachine_LDFLAGS = $(AM_LDFLAGS) $(PIE_LDFLAGS)
 

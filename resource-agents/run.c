@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "agent.h"
-#include "monitors.h"
+#include "launch.h"
 #include "base/log.h"
 #include "base/daemon.h"
 
@@ -134,7 +134,7 @@ qm__agent_run(const char *name, char *const *environment)
     a.timeout_ms = get_number(environment, "OCF_RESKEY_CRM_meta_timeout");
     a.interval_ms = get_number(environment, "OCF_RESKEY_CRM_meta_interval");
     a.probe = a.interval_ms == 0;
-    a.watched = get(environment, QM_MONITORS_WATCHED) != NULL;
+    a.watched = get(environment, QM_WATCHED) != NULL;
     a.unscheduled = get(environment, QM_AGENT_UNSCHEDULED) != NULL;
     a.depth = (unsigned) get_number(environment, "OCF_CHECK_LEVEL");
     qm__log_set_context(a.resource, NULL);

@@ -12,6 +12,7 @@
 #include "base/bounded.h"
 #include "base/fd.h"
 #include "engine/give-way.h"
+#include "launch.h"
 
 #define FIRST_MS 4000
 #define EVERY_MS 1000
@@ -48,9 +49,13 @@ static void
 try_to_end(const qm_watchdog *w, GError **why)
 {
     g_autoptr(qm_engine) e = new_engine(w->agent, qm__now(), LAST_MS);
+    int code;
 
-    if (still_runs(w, 0) && w->may_end(e, why) && still_runs(w, 0))
-        _exit((int) qm__agent_failed(w->agent, *why));
+    if (!still_runs(w, 0) || !w->may_end(e, why) || !still_runs(w, 0))
+        return;
+    code = (int) qm__agent_failed(w->agent, *why);
+    qm__launch_report(code);
+    _exit(code);
 }
 
 static gpointer

@@ -24,11 +24,11 @@
 #include <unistd.h>
 #include <glib.h>
 #include "io-helper.h"
+#include "title.h"
 #include "urgent.h"
 
-#define NAME           "quickmig-io"
-#define IDLE_MAX       8
-#define STAT_ARG_START 48 /* field of /proc/PID/stat, counted from 1 */
+#define NAME     "quickmig-io"
+#define IDLE_MAX 8
 
 struct qm_io_helper {
     pid_t pid, parent;
@@ -63,39 +63,13 @@ close_between(int first, int last)
         (void) close(fd); /* most are not open */
 }
 
-/* Of the memory that ps shows as the command line; 0: unknown. */
-static size_t
-title_size(void)
-{
-    g_autofree char *stat = NULL;
-    char *p = g_file_get_contents("/proc/self/stat", &stat, NULL, NULL)
-                  ? strrchr(stat, ')')
-                  : NULL;
-    uintptr_t start = (uintptr_t) program_invocation_name;
-
-    for (int field = 2; p != NULL && field < STAT_ARG_START; field++)
-        p = strchr(p + 1, ' ');
-    if (p == NULL || g_ascii_strtoull(p, &p, 10) != start)
-        return 0;
-    return (size_t) (g_ascii_strtoull(p, NULL, 10) - start);
-}
-
-/* Whoever kills the parent by its name must not hit the helper. */
-static void
-set_title(size_t size)
-{
-    (void) prctl(PR_SET_NAME, NAME);
-    memset(program_invocation_name, 0, size);
-    (void) g_strlcpy(program_invocation_name, NAME, size);
-}
-
 /* Like fork(), but the child keeps only two descriptors.  Without an exit
  * signal, the program's own wait() and SIGCHLD handler never see it. */
 static pid_t
 start_child(int keep, int keep_too)
 {
     int low = MIN(keep, keep_too), high = MAX(keep, keep_too);
-    size_t title = title_size();
+    size_t title = qm__title_size();
     sigset_t all, old;
     pid_t pid;
 
@@ -110,7 +84,8 @@ start_child(int keep, int keep_too)
     close_between(low + 1, high - 1);
     close_between(high + 1, INT_MAX);
     (void) setsid();
-    set_title(title);
+    /* Whoever kills the parent by its name must not hit the helper. */
+    qm__title_set(title, NAME, NAME, "");
     return 0;
 }
 

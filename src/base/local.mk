@@ -67,6 +67,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/strv.h \
 	src/base/timeouts.c \
 	src/base/timeouts.h \
+	src/base/title.c \
+	src/base/title.h \
 	src/base/topology.c \
 	src/base/topology.h \
 	src/base/units.c \

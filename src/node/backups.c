@@ -11,7 +11,6 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include "base/daemon.h"
 #include "base/log.h"
 #include "base/strv.h"
@@ -75,16 +74,14 @@ qm__backups_note(const qm_cib *cib, const GPtrArray *vms)
             why->message);
 }
 
-static GPid worker;
 static int64_t next_pass; /* 0: only after a change */
 
 /* Its exit code is the wait until the next pass, in units of SOON. */
 static void
-on_end(GPid pid, gint status, gpointer unused)
+on_end(int code, void *unused)
 {
-    int64_t wait = WIFEXITED(status) ? WEXITSTATUS(status) * SOON : RETRY_MIN;
+    int64_t wait = code >= 0 ? code * SOON : RETRY_MIN;
 
-    worker = 0;
     next_pass = wait != 0 ? qm__deadline_in(wait) : 0;
 }
 
@@ -93,16 +90,10 @@ qm__backups_poll(void)
 {
     static char *seen;
     g_autofree char *state = survey_read(survey_dir(), STATE, "");
-    g_autoptr(GError) why = NULL;
 
-    if (worker != 0 ||
-        (qm__same(state, seen) && (next_pass == 0 || !qm__passed(next_pass))))
+    if ((qm__same(state, seen) && (next_pass == 0 || !qm__passed(next_pass))) ||
+        qm__role_spawn(QM_ROLE_BACKUPS, &(qm_role_order){.ended = on_end}) == 0)
         return;
-    worker = qm__node_spawn("--backups", NULL, -1, on_end, NULL, &why);
-    if (worker == 0) {
-        qm__warning("cannot start the scheduled backups: %s", why->message);
-        return;
-    }
     g_free(seen);
     seen = g_steal_pointer(&state);
 }
@@ -291,7 +282,6 @@ qm__backups_main(void)
     g_autoptr(qm_cib) cib = NULL;
 
     (void) signal(SIGTERM, on_signal);
-    (void) prctl(PR_SET_PDEATHSIG, SIGTERM);
     if (!qm__this_node(&p.self, NULL) ||
         !qm__cib_load(qm__op_deadline(&p.ctx), &cib, NULL) ||
         !qm__vm_reports_all(&p.ctx, &vms, NULL)) {

@@ -73,22 +73,6 @@ qm__balance_main(void)
     return EXIT_FAILURE;
 }
 
-static void
-begin(guint moves)
-{
-    char program[] = "/proc/self/exe", name[] = "quickmigd",
-         option[] = "--balance";
-    char *argv[] = {program, name, option, NULL};
-    g_autoptr(GError) why = NULL;
-
-    qm__notice("the nodes' load is uneven: moving up to %u VMs", moves);
-    if (!g_spawn_async("/", argv, NULL,
-                       G_SPAWN_FILE_AND_ARGV_ZERO | G_SPAWN_STDOUT_TO_DEV_NULL |
-                           G_SPAWN_STDERR_TO_DEV_NULL,
-                       NULL, NULL, NULL, &why))
-        qm__warning("cannot even out the nodes' load: %s", why->message);
-}
-
 void
 survey_balance(const survey *s)
 {
@@ -110,5 +94,7 @@ survey_balance(const survey *s)
         return;
     touch(done);
     (void) g_unlink(uneven); /* at worst it goes on counting */
-    begin(plan->shifts->len);
+    qm__notice("the nodes' load is uneven: moving up to %u VMs",
+               plan->shifts->len);
+    (void) qm__role_spawn(QM_ROLE_BALANCE, NULL);
 }

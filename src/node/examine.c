@@ -127,7 +127,6 @@ qm__examine_main(void)
 /* --- the daemon ---------------------------------------------------------- */
 
 static struct {
-    GPid pid;      /* 0: none is under way */
     uint64_t next; /* a question that came meanwhile; 0: none */
     guint forget;  /* a timer */
 } now;
@@ -138,21 +137,20 @@ static gboolean
 forget(gpointer data)
 {
     now.forget = 0;
-    if (now.pid == 0)
+    if (qm__role_count(QM_ROLE_EXAMINE) == 0)
         begin(0);
     return G_SOURCE_REMOVE;
 }
 
 static void
-on_end(GPid pid, gint status, gpointer data)
+on_end(int code, void *data)
 {
     uint64_t next = now.next;
 
-    now.pid = 0;
     now.next = 0;
     if (next != 0)
         begin(next);
-    else if (data != NULL || status != 0) /* or it is still to be removed */
+    else if (data != NULL || code != 0) /* or it is still to be removed */
         now.forget = g_timeout_add_seconds(KEPT_S, forget, NULL);
 }
 
@@ -160,17 +158,15 @@ static void
 begin(uint64_t question)
 {
     g_autofree char *text = g_strdup_printf("%" PRIu64, question);
-    g_auto(GStrv) environment =
-        g_environ_setenv(g_get_environ(), QUESTION, text, TRUE);
-    g_autoptr(GError) why = NULL;
+    const char *const settings[] = {QUESTION, text, NULL};
+    const qm_role_order order = {.settings = settings,
+                                 .ended = on_end,
+                                 .opaque = question != 0 ? &now : NULL};
 
     if (now.forget != 0)
         (void) g_source_remove(now.forget);
     now.forget = 0;
-    now.pid = qm__node_spawn("--examine", environment, -1, on_end,
-                             question != 0 ? &now : NULL, &why);
-    if (now.pid == 0)
-        qm__warning("cannot examine this node: %s", why->message);
+    (void) qm__role_spawn(QM_ROLE_EXAMINE, &order);
 }
 
 void
@@ -182,7 +178,7 @@ qm__examine_handle(qm_peer *peer, uint32_t self, const qm_message *m)
         m->from == self) /* whoever asks looks at this node itself */
         return;
     qm__peer_send(peer, &heard);
-    if (now.pid != 0)
+    if (qm__role_count(QM_ROLE_EXAMINE) > 0)
         now.next = m->time.question;
     else
         begin(m->time.question);

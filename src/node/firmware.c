@@ -139,30 +139,23 @@ qm__firmware_main(void)
 /* --- the daemon ----------------------------------------------------------- */
 
 static struct {
-    GPid pid;  /* 0: none is under way */
     int wait;  /* looks until the next may begin */
     int pause; /* after this one */
 } now = {.pause = PAUSE_MIN};
 
 static void
-on_end(GPid pid, gint status, gpointer data)
+on_end(int code, void *unused)
 {
-    now.pid = 0;
-    now.pause = status == 0 ? PAUSE_MIN : MIN(2 * now.pause, PAUSE_MAX);
+    now.pause = code == 0 ? PAUSE_MIN : MIN(2 * now.pause, PAUSE_MAX);
     now.wait = now.pause;
 }
 
 static bool
 begin(const uint8_t *uuid, void *opaque)
 {
-    g_autoptr(GError) why = NULL;
-
-    now.pid = qm__node_spawn("--firmware", NULL, -1, on_end, NULL, &why);
-    if (now.pid == 0) {
-        qm__warning("UEFI variables and TPMs are left to the monitors: %s",
-                    why->message);
+    if (qm__role_spawn(QM_ROLE_FIRMWARE, &(qm_role_order){.ended = on_end}) ==
+        0)
         now.wait = PAUSE_MAX;
-    }
     return false; /* it does all of them */
 }
 
@@ -171,7 +164,7 @@ look(gpointer data)
 {
     if (now.wait > 0)
         now.wait--;
-    else if (now.pid == 0)
+    else if (qm__role_count(QM_ROLE_FIRMWARE) == 0)
         each_due(begin, NULL);
     return G_SOURCE_CONTINUE;
 }

@@ -33,7 +33,6 @@
 
 struct qm_listener {
     char *node;
-    const qm_kept *watcher;
     virConnectPtr conn; /* NULL: not connected */
     int heard[HEARD];   /* its callbacks; -1: none */
     GThreadPool *reporters;
@@ -124,14 +123,19 @@ look_at_all(const qm_listener *events)
             push(events, uuid, QM_END_UNKNOWN);
 }
 
+static gboolean
+wake_watcher(gpointer unused)
+{
+    qm__role_signal(QM_ROLE_WATCH, 0, SIGUSR1);
+    return G_SOURCE_REMOVE;
+}
+
 /* A merge or a copy may have made a disk another one. */
 static void
 on_block_job(virConnectPtr conn, virDomainPtr domain, const char *disk,
              int type, int status, void *opaque)
 {
-    const qm_listener *events = opaque;
-
-    qm__node_wake(events->watcher);
+    g_main_context_invoke(NULL, wake_watcher, NULL);
 }
 
 /* The health checks must not take a reboot for a guest that has gone silent. */
@@ -266,14 +270,13 @@ connect_again(gpointer data)
 }
 
 qm_listener *
-qm__listener_new(const char *node, const qm_kept *watcher)
+qm__listener_new(const char *node)
 {
     qm_listener *events = g_new0(qm_listener, 1);
 
     qm__virt_silence(); /* else libvirt prints them */
     (void) virEventRegisterDefaultImpl();
     events->node = g_strdup(node);
-    events->watcher = watcher;
     events->leaving =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     events->reporters = g_thread_pool_new(look, events, REPORTERS, FALSE, NULL);

@@ -12,8 +12,8 @@
 
 typedef struct qm_listener qm_listener;
 
-/* @node: this node's name in the cluster.  @watcher: looks at disks. */
-qm_listener *qm__listener_new(const char *node, const qm_kept *watcher);
+/* @node: this node's name in the cluster. */
+qm_listener *qm__listener_new(const char *node);
 /* Ends listening; a thread that hangs in libvirt is left behind. */
 void qm__listener_free(qm_listener *events);
 

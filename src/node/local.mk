@@ -20,11 +20,13 @@ src_node_quickmigd_SOURCES = \
 	src/node/metrics.c \
 	src/node/firmware.c \
 	src/node/metrics.h \
-	src/node/monitors.c \
+	src/node/launcher.c \
 	src/node/moves.c \
 	src/node/node.h \
 	src/node/pool-trial.c \
-	src/node/process.c \
+	src/node/roles.c \
+	src/node/roles.h \
+	src/node/runner.c \
 	src/node/publish-health.c \
 	src/node/publish-health.h \
 	src/node/rehearsal-results.c \

@@ -47,11 +47,9 @@ typedef struct {
     uint32_t self; /* this node's id */
     qm_moves *moves;
     qm_listener *events; /* NULL: this node's name is not known yet */
-    GPid survey_pid;     /* 0: none is under way */
     guint daemons;       /* quickmigds in the cluster at the last look */
-    int64_t news_at;  /* a node has left, or a vault has changed; 0: surveyed */
-    qm_kept *watcher; /* of disks */
-    char *uplinks;    /* of qm__uplinks_poll() */
+    int64_t news_at; /* a node has left, or a vault has changed; 0: surveyed */
+    char *uplinks;   /* of qm__uplinks_poll() */
     bool foreground;
 } node;
 
@@ -110,8 +108,7 @@ open_seat(node *n, GError **error)
     n->moves = qm__moves_new(n->self);
     qm__log_set_context(NULL, qm__cluster_self(cluster)->name);
     if (n->events == NULL)
-        n->events =
-            qm__listener_new(qm__cluster_self(cluster)->name, n->watcher);
+        n->events = qm__listener_new(qm__cluster_self(cluster)->name);
     return true;
 }
 
@@ -132,25 +129,17 @@ take_seat(gpointer data)
 }
 
 static void
-survey_ended(GPid pid, gint status, gpointer data)
+survey_ended(int code, void *unused)
 {
-    ((node *) data)->survey_pid = 0;
     qm__backups_poll();
 }
 
-/* See survey.c; one at a time. */
 static gboolean
 survey(gpointer data)
 {
-    node *n = data;
-    g_autoptr(GError) error = NULL;
-
-    if (n->survey_pid != 0 || n->peer == NULL)
-        return G_SOURCE_CONTINUE;
-    n->survey_pid =
-        qm__node_spawn("--survey", NULL, -1, survey_ended, n, &error);
-    if (n->survey_pid == 0)
-        qm__warning("cannot rate this node: %s", error->message);
+    if (((const node *) data)->peer != NULL)
+        (void) qm__role_spawn(QM_ROLE_SURVEY,
+                              &(qm_role_order){.ended = survey_ended});
     return G_SOURCE_CONTINUE;
 }
 
@@ -189,7 +178,7 @@ look_for_leavers(gpointer data)
         qm__survey_hurry();
     if (qm__attributes_need_survey() || left || uplinks)
         n->news_at = qm__now();
-    if (n->news_at != 0 && n->survey_pid == 0) {
+    if (n->news_at != 0 && qm__role_count(QM_ROLE_SURVEY) == 0) {
         if (qm__survey_began() <= n->news_at)
             (void) survey(n);
         n->news_at = 0;
@@ -222,12 +211,11 @@ serve(node *n)
     }
     n->loop = g_main_loop_new(NULL, FALSE);
     (void) signal(SIGPIPE, SIG_IGN);
-    /* Inherited: it must not end one of qm__node_wake()'s that just begins. */
+    /* Inherited: it must not end a watcher that has just started. */
     (void) signal(SIGUSR1, SIG_IGN);
     (void) g_unix_signal_add(SIGTERM, on_signal, n);
     (void) g_unix_signal_add(SIGINT, on_signal, n);
-    (void) qm__node_keep("--monitors", "cannot run monitors in quickmigd");
-    n->watcher = qm__node_keep("--watch", "snapshots are noticed later");
+    qm__roles_begin();
     qm__scratch_files_sweep(); /* after a crash of the node */
     qm__firmware_keep();
     qm__reconcile_begin();
@@ -241,8 +229,7 @@ serve(node *n)
     (void) g_timeout_add_seconds(LOOK_S, look_for_leavers, n);
     g_main_loop_run(n->loop);
     qm__notice("ends");
-    if (n->survey_pid != 0) /* its word would come after the last one */
-        (void) kill(n->survey_pid, SIGKILL);
+    qm__roles_end();
     qm__rehearsals_end();
     qm__evacuate_end();
     qm__reconcile_end();
@@ -265,58 +252,6 @@ static const char help[] =
     "  -h, --help        print this help and exit\n"
     "  -V, --version     print the version and exit\n";
 
-static int
-receive_main(void)
-{
-    return qm__worker_main(false);
-}
-
-static int
-send_main(void)
-{
-    return qm__worker_main(true);
-}
-
-/* The agent's probe runs this even where quickmigd will not be started. */
-static int
-spread_main(void)
-{
-    int64_t deadline = qm__deadline_in(OPEN_AT_MOST);
-    g_autoptr(qm_cluster) cluster = NULL;
-
-    if (qm__cluster_open(deadline, &cluster,
-                         NULL)) /* or the first probe does */
-        (void) qm__cluster_publish_boot(cluster, deadline, NULL);
-    qm__reporter_ensure(); /* the others then poll the boot id */
-    return qm__spread_main();
-}
-
-/* The daemon's child processes are this program with one of these options. */
-static const struct {
-    const char *option;
-    int (*run)(void);
-} roles[] = {
-    {"--backups", qm__backups_main},
-    {"--balance", qm__balance_main},
-    {"--evacuate", qm__evacuate_main},
-    {"--examine", qm__examine_main},
-    {"--firmware", qm__firmware_main},
-    {"--monitors", qm__monitors_main},
-    {"--receive", receive_main},
-    {"--rehearsals", qm__rehearsals_main},
-    {"--rehearse", qm__rehearse_main},
-    {"--request", qm__request_main},
-    {"--send", send_main},
-    {"--spread", spread_main},
-    {"--survey", qm__survey_main},
-    {"--try-pool", qm__pool_trial_main},
-    {"--watch", qm__watch_main},
-    {"--reconcile", qm__reconcile_main},
-    {"--witness", qm__witness_main},
-    {"--task", qm__task_main},
-    {"--report", qm__reporter_main},
-};
-
 static const struct option options[] = {
     {"foreground", no_argument, NULL, 'f'},
     {"debug", no_argument, NULL, 'd'},
@@ -325,17 +260,21 @@ static const struct option options[] = {
     {NULL, 0, NULL, 0},
 };
 
-/* Removes a role's option from @argv, and returns its index; -1: none. */
-static int
+/* Removes a role's option from @argv.  NULL: there is none. */
+static const qm_role_row *
 take_role(int *argc, char **argv)
 {
-    for (int i = 1; i < *argc; i++)
-        for (size_t k = 0; k < G_N_ELEMENTS(roles); k++)
-            if (strcmp(argv[i], roles[k].option) == 0) {
-                argv[i] = argv[--*argc];
-                return (int) k;
-            }
-    return -1;
+    if (*argc > 2 && strcmp(argv[*argc - 1], QM_TITLE_SPACE) == 0)
+        --*argc;
+    for (int i = 1; i < *argc; i++) {
+        const qm_role_row *role = qm__role_find(argv[i]);
+
+        if (role != NULL) {
+            argv[i] = argv[--*argc];
+            return role;
+        }
+    }
+    return NULL;
 }
 
 /* Returns -1 to go on, else the exit code. */
@@ -374,7 +313,7 @@ int
 main(int argc, char **argv)
 {
     node n = {0};
-    int role = take_role(&argc, argv);
+    const qm_role_row *role = take_role(&argc, argv);
     int code = parse_options(&n, argc, argv);
 
     if (code >= 0)
@@ -382,8 +321,8 @@ main(int argc, char **argv)
     qm__no_dumps();
     (void) umask(077);
     qm__log_init("quickmigd", n.foreground);
-    if (role >= 0)
-        return roles[role].run();
+    if (role != NULL)
+        return qm__role_run(role);
     if (!n.foreground && daemon(0, 0) < 0) {
         perror("quickmigd: cannot go to the background");
         return EXIT_FAILURE;

@@ -4,14 +4,9 @@
  * Workers under way on this node.
  */
 #include "config.h"
-#include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
-#include <unistd.h>
 #include <glib.h>
-#include <glib-unix.h>
 #include "base/crash.h"
 #include "base/each.h"
 #include "base/log.h"
@@ -23,7 +18,8 @@
 
 typedef struct {
     qm_moves *moves; /* NULL: the daemon has let go of it */
-    GPid pid;
+    qm_role role;
+    pid_t pid;
     qm_job job; /* image_id 0: a pre-copy */
 } child;
 
@@ -74,13 +70,13 @@ show_no_move(const uint8_t *uuid)
 }
 
 static void
-child_ended(GPid pid, gint status, gpointer data)
+child_ended(int code, void *data)
 {
     child *c = data;
 
     if (c->moves != NULL)
         g_ptr_array_remove_fast(c->moves->children, c);
-    if (c->job.image_id == 0 && WIFSIGNALED(status))
+    if (c->job.image_id == 0 && code < 0)
         show_no_move(c->job.uuid);
     g_free(c);
     workers--;
@@ -95,43 +91,24 @@ find(qm_moves *moves, const uint8_t *uuid)
     return NULL;
 }
 
-/* The message goes to its standard input: it fits into the socket's buffer. */
-static bool
-hand_over(int fd, const qm_message *m)
+/* @c NULL: an errand.  Returns 0 on failure. */
+static pid_t
+spawn(qm_role role, const qm_message *m, child *c)
 {
     g_autofree char *text = qm__message_to_json(m);
-    size_t length = strlen(text);
+    const qm_role_order order = {
+        .input = text, .ended = c != NULL ? child_ended : NULL, .opaque = c};
+    pid_t pid;
 
-    return send(fd, text, length, MSG_NOSIGNAL) == (ssize_t) length;
-}
-
-/* @c NULL: an errand.  Returns 0 on failure. */
-static GPid
-spawn(const char *option, const qm_message *m, child *c, GError **error)
-{
-    int fds[2];
-    GPid pid;
-
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "socketpair: %s",
-                    g_strerror(errno));
-        return 0;
-    }
     QM_CRASH_POINT("offer-heard");
-    pid = qm__node_spawn(option, NULL, fds[0], c != NULL ? child_ended : NULL,
-                         c, error);
+    pid = qm__role_spawn(role, &order);
     QM_CRASH_POINT("worker-spawned");
-    if (pid != 0 && !hand_over(fds[1], m))
-        (void) kill(pid, SIGKILL); /* it is ours, and not reaped yet */
-    (void) close(fds[0]);
-    (void) close(fds[1]);
     return pid;
 }
 
 static void
 start(qm_moves *moves, const qm_message *m, bool send)
 {
-    g_autoptr(GError) error = NULL;
     child *c;
 
     if (moves->children->len >= WORKERS_MAX) {
@@ -141,10 +118,9 @@ start(qm_moves *moves, const qm_message *m, bool send)
         return;
     }
     c = g_new0(child, 1);
-    c->pid = spawn(send ? "--send" : "--receive", m, c, &error);
+    c->role = send ? QM_ROLE_SEND : QM_ROLE_RECEIVE;
+    c->pid = spawn(c->role, m, c);
     if (c->pid == 0) {
-        qm__warning("%s: cannot start a worker: %s", m->job.name,
-                    error->message);
         g_free(c);
         return;
     }
@@ -165,14 +141,10 @@ start(qm_moves *moves, const qm_message *m, bool send)
 static void
 run_errand(qm_moves *moves, const qm_message *m)
 {
-    g_autoptr(GError) error = NULL;
-
     if (!qm__passed(moves->next_errand))
         return;
     moves->next_errand = qm__deadline_in(ERRAND_EVERY);
-    if (spawn("--send", m, NULL, &error) == 0)
-        qm__warning("%s: cannot start a worker: %s", m->job.name,
-                    error->message);
+    (void) spawn(QM_ROLE_SEND, m, NULL);
 }
 
 void
@@ -195,7 +167,7 @@ qm__moves_handle(qm_moves *moves, const qm_message *m)
         return;
     }
     if (old != NULL) {
-        (void) kill(old->pid, SIGKILL); /* not reaped yet: the id is its own */
+        qm__role_signal(old->role, old->pid, SIGKILL);
         g_ptr_array_remove_fast(moves->children, old);
         old->moves = NULL;
     }

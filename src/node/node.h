@@ -10,25 +10,7 @@
 #include "engine/engine.h"
 #include "engine/local.h"
 #include "hints/peer.h"
-
-/* --- process.c --- */
-
-/* Starts this very program with @option.  @environment NULL: ours.  @input: its
- * standard input; -1: nothing.  The main loop reaps it, and then calls @ended
- * (may be NULL) with @data.  Returns 0 on failure. */
-GPid qm__node_spawn(const char *option, char **environment, int input,
-                    GChildWatchFunc ended, gpointer data, GError **error);
-
-/* A process that there is as long as the daemon lives, whose death closes the
- * standard input of the other; begun again when it ends.  @without: what is
- * missing meanwhile, for the log. */
-typedef struct qm_kept qm_kept;
-
-qm_kept *qm__node_keep(const char *option, const char *without);
-/* SIGUSR1 */
-void qm__node_wake(const qm_kept *kept);
-/* SIGKILL, to a child of qm__node_spawn() that was not waited for yet. */
-void qm__node_kill(GPid pid);
+#include "roles.h"
 
 /* --- worker.c: a process of its own for one side of one move --- */
 
@@ -92,10 +74,14 @@ int qm__firmware_main(void);
 /* In the daemon: from now on somebody looks. */
 void qm__firmware_keep(void);
 
-/* --- monitors.c: a process that has the agent loaded --- */
+/* --- launcher.c: a process that has the libraries loaded --- */
 
-/* What `quickmigd --monitors` does, until its standard input is closed. */
-int qm__monitors_main(void);
+/* An argument of the launcher, which its children overwrite with their own. */
+#define QM_TITLE_SPACE                                                         \
+    "................................................................"
+
+/* What `quickmigd --launcher` does, until its standard input is closed. */
+int qm__launcher_main(void);
 
 /* --- watch.c: a process that looks at the VMs' disks --- */
 

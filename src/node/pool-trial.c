@@ -14,9 +14,8 @@
 #include "ops/vault/pool-add.h"
 #include "terminal/terminal.h"
 
-#define POOL      "QM_POOL"
-#define QUESTION  "QM_QUESTION"
-#define AT_MOST_S 60
+#define POOL     "QM_POOL"
+#define QUESTION "QM_QUESTION"
 
 int
 qm__pool_trial_main(void)
@@ -27,34 +26,22 @@ qm__pool_trial_main(void)
 
     if (pool == NULL || question == NULL)
         return EXIT_FAILURE;
-    (void) alarm(AT_MOST_S); /* none was set before */
     if (qm__pool_try(&ctx, pool, g_ascii_strtoull(question, NULL, 10), &why))
         return EXIT_SUCCESS;
     qm__warning("cannot try a vault pool: %s", why->message);
     return EXIT_FAILURE;
 }
 
-static void
-on_end(GPid pid, gint status, gpointer running)
-{
-    *(bool *) running = false;
-}
-
 void
 qm__pool_trial_handle(uint32_t self, const qm_message *m)
 {
-    static bool running;
-    g_autofree char *question = NULL;
-    g_auto(GStrv) environment = NULL;
-    g_autoptr(GError) why = NULL;
+    char question[24];
+    const char *const settings[] = {QUESTION, question, POOL, m->job.resource,
+                                    NULL};
 
-    if (m->kind != QM_MESSAGE_TRY_POOL || m->job.target != self || running)
+    if (m->kind != QM_MESSAGE_TRY_POOL || m->job.target != self)
         return;
-    question = g_strdup_printf("%" PRIu64, m->time.question);
-    environment = g_environ_setenv(g_get_environ(), QUESTION, question, TRUE);
-    environment = g_environ_setenv(environment, POOL, m->job.resource, TRUE);
-    running = qm__node_spawn("--try-pool", environment, -1, on_end, &running,
-                             &why) != 0;
-    if (!running)
-        qm__warning("cannot try a vault pool: %s", why->message);
+    g_snprintf(question, sizeof question, "%" PRIu64, m->time.question);
+    (void) qm__role_spawn(QM_ROLE_TRY_POOL,
+                          &(qm_role_order){.settings = settings});
 }

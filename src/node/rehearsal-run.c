@@ -251,7 +251,6 @@ qm__rehearsals_main(void)
     const char *list = requested != NULL ? requested : getenv(QM_REHEARSE_DUE);
     g_auto(GStrv) resources = g_strsplit(list != NULL ? list : "", " ", -1);
 
-    (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void) setpriority(PRIO_PROCESS, 0, requested != NULL ? 0 : NICE);
     if (resources[0] == NULL)
         sweep();

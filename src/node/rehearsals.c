@@ -26,37 +26,25 @@
 #define END_AT_MOST  QM_S /* a stop waits for it */
 
 static struct {
-    GPid pid;            /* of the batch; 0: none */
-    int input;           /* our end of its standard input; -1: closed */
     GPtrArray *waiting;  /* resources */
     GHashTable *queued;  /* "QUESTION RESOURCE" of those */
     GHashTable *running; /* the same of the batch */
     guint gather;        /* a timer */
-} now = {.input = -1};
+} now;
 
 static void start_next(void);
-
-static void
-close_input(void)
-{
-    if (now.input >= 0)
-        (void) close(now.input);
-    now.input = -1;
-}
 
 static void start(const char *variable, const char *list);
 
 /* What was listed as due meanwhile may have been in the batch. */
 static void
-on_end(GPid pid, gint status, gpointer sweeping)
+on_end(int code, void *sweeping)
 {
     g_autofree char *due = qm__rehearsal_path("due");
 
-    now.pid = 0;
-    close_input();
     g_hash_table_remove_all(now.running);
     (void) g_unlink(due);
-    if (status != 0 && sweeping == NULL)
+    if (code != 0 && sweeping == NULL)
         start(QM_REHEARSE_DUE, "");
     else
         start_next();
@@ -66,22 +54,13 @@ on_end(GPid pid, gint status, gpointer sweeping)
 static void
 start(const char *variable, const char *list)
 {
-    g_auto(GStrv) environment =
-        g_environ_setenv(g_get_environ(), variable, list, TRUE);
-    g_autoptr(GError) why = NULL;
-    int ends[2] = {-1, -1};
+    const char *const settings[] = {variable, list, NULL};
+    const qm_role_order order = {.settings = settings,
+                                 .ended = on_end,
+                                 .opaque = *list == '\0' ? &now : NULL};
 
-    if (g_unix_open_pipe(ends, FD_CLOEXEC, &why))
-        now.pid = qm__node_spawn("--rehearsals", environment, ends[0], on_end,
-                                 *list == '\0' ? &now : NULL, &why);
-    (void) close(ends[0]);
-    now.input = ends[1];
-    if (why == NULL)
-        return;
-    qm__warning("cannot rehearse failovers: %s", why->message);
-    now.pid = 0;
-    close_input();
-    g_hash_table_remove_all(now.running);
+    if (qm__role_spawn(QM_ROLE_REHEARSALS, &order) == 0)
+        g_hash_table_remove_all(now.running);
 }
 
 static void
@@ -90,7 +69,7 @@ start_next(void)
     g_autofree char *due = qm__rehearsal_path("due"), *list = NULL;
     GHashTable *empty = now.running;
 
-    if (now.pid != 0 || now.gather != 0)
+    if (qm__role_count(QM_ROLE_REHEARSALS) > 0 || now.gather != 0)
         return;
     if (now.waiting->len > 0) {
         g_ptr_array_add(now.waiting, NULL);
@@ -147,7 +126,8 @@ enqueue(uint64_t question, const char *resource)
     g_hash_table_add(now.queued, g_steal_pointer(&key));
     if (!qm__ids_contain(now.waiting, resource))
         g_ptr_array_add(now.waiting, g_strdup(resource));
-    close_input(); /* a batch of due ones yields */
+    qm__role_close_lifeline(
+        QM_ROLE_REHEARSALS); /* a batch of due ones yields */
     if (now.gather == 0)
         now.gather = g_timeout_add(GATHER_MS, on_gathered, NULL);
     return true;
@@ -170,9 +150,7 @@ qm__rehearsals_handle(qm_peer *peer, uint32_t self, const qm_message *m)
 void
 qm__rehearsals_end(void)
 {
-    if (now.pid != 0) {
-        qm__node_kill(now.pid);
+    if (qm__role_count(QM_ROLE_REHEARSALS) > 0) /* it has just been killed */
         (void) qm__rehearsal_sweep(NULL, qm__deadline_in(END_AT_MOST), NULL);
-    }
     qm__attribute_withdraw(QM_TOLD_REHEARSALS, qm__deadline_in(END_AT_MOST));
 }

@@ -35,7 +35,6 @@
 
 #define CHANNEL       "QM_CHANNEL" /* its ID and the caller's node */
 #define ACCEPT_WITHIN (30 * QM_S)
-#define PROCESSES_MAX 128
 
 static const qm_remote_op *const operations[] = {
     &qm__remote_attach,       &qm__remote_cancel_disk_move,
@@ -52,8 +51,6 @@ static const qm_remote_op *const operations[] = {
     &qm__remote_restore,      &qm__remote_snapshot,
     &qm__remote_restore_test, NULL,
 };
-
-static unsigned processes;
 
 int
 qm__request_main(void)
@@ -75,26 +72,17 @@ qm__request_main(void)
     return EXIT_SUCCESS;
 }
 
-static void
-on_end(GPid pid, gint status, gpointer data)
-{
-    processes--;
-}
-
 void
 qm__requests_handle(uint32_t self, const qm_message *m)
 {
-    g_autofree char *text = NULL;
-    g_auto(GStrv) environment = NULL;
-    g_autoptr(GError) why = NULL;
+    char text[48];
+    const char *const settings[] = {CHANNEL, text, NULL};
 
     if (m->kind != QM_MESSAGE_REQUEST || m->job.target != self ||
-        m->from == self || processes == PROCESSES_MAX)
+        m->from == self)
         return;
-    text = g_strdup_printf("%" PRIu64 " %" PRIu32, m->job.image_id, m->from);
-    environment = g_environ_setenv(g_get_environ(), CHANNEL, text, TRUE);
-    if (qm__node_spawn("--request", environment, -1, on_end, NULL, &why) != 0)
-        processes++;
-    else
-        qm__warning("cannot serve a request: %s", why->message);
+    g_snprintf(text, sizeof text, "%" PRIu64 " %" PRIu32, m->job.image_id,
+               m->from);
+    (void) qm__role_spawn(QM_ROLE_REQUEST,
+                          &(qm_role_order){.settings = settings});
 }

@@ -117,9 +117,10 @@ survey_evacuate(const survey *s)
     }
     if (!g_key_file_has_group(file, GROUP))
         qm__evacuate_end();
-    else if (!qm__store_key_file(path, file, &why) ||
-             qm__node_spawn("--evacuate", NULL, -1, NULL, NULL, &why) == 0)
-        qm__warning("cannot migrate the VMs whose network has no carrier: %s",
+    else if (qm__store_key_file(path, file, &why))
+        (void) qm__role_spawn(QM_ROLE_EVACUATE, NULL);
+    else
+        qm__warning("%s: %s", qm__role_row(QM_ROLE_EVACUATE)->failure,
                     why->message);
 }
 

@@ -36,7 +36,6 @@
 
 #define AT_MOST  (40 * QM_S)
 #define WAIT     (45 * QM_S) /* for another survey */
-#define KILLED_S 90
 #define GIVE_WAY (60 * QM_S) /* to migrations and failovers */
 #define POLL     (500 * QM_MS)
 #define CALL     (10 * QM_S)
@@ -364,9 +363,8 @@ qm__survey_main(void)
 {
     g_autoptr(GError) error = NULL;
 
-    (void) alarm(KILLED_S); /* one that hangs keeps the next from starting */
     give_way();
-    (void) alarm(KILLED_S);
+    qm__role_restart_timeout();
     if (qm__survey_now(NULL, qm__deadline_in(WAIT + AT_MOST), &error))
         return EXIT_SUCCESS;
     qm__warning("cannot rate this node: %s", error->message);

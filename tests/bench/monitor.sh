@@ -75,10 +75,10 @@ ours=(AGENT="$AGENT" OCF_RESOURCE_INSTANCE=vm1
 {
     measure agent_alone "${ours[@]}"
     on n1 quickmigd
-    lab_wait_until 20 on n1 test -S /run/quickmig/monitors.sock ||
+    lab_wait_until 20 on n1 test -S /run/quickmig/launcher.sock ||
         die "no quickmigd"
     measure quickmig "${ours[@]}" \
-        HELPER="$(on n1 pgrep -f -- 'quickmigd --monitors')"
+        HELPER="$(on n1 pgrep -f -- 'quickmigd --launcher')"
     measure VirtualDomain AGENT="$THEIRS" OCF_RESOURCE_INSTANCE=vm2 \
         OCF_RESKEY_config="$QM_LAB_DIR/vm2.xml" \
         OCF_RESKEY_hypervisor=qemu:///system

@@ -53,9 +53,8 @@ daemon_dies() {
     lab_wait_until 30 _listens "$HERE" 2 || die "it does not listen"
 }
 
-# Its children look like it.
 helper() {
-    on "$HERE" pgrep -of -- 'quickmigd --monitors'
+    on "$HERE" pgrep -of -- 'quickmigd --launcher'
 }
 
 # Page faults of the monitors that it has done, and whose processes have ended.

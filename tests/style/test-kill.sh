@@ -21,9 +21,7 @@ src/base/spawn.c
 src/engine/access/iscsi/gate-start.c
 src/engine/data/data-job.c
 src/engine/state/worker.c
-src/node/main.c
-src/node/moves.c
-src/node/process.c
+src/node/runner.c
 src/send/cancel-send.c
 src/send/import.c
 src/send/ssh.c

@@ -5,7 +5,6 @@
  * or dies loses nothing.
  */
 #include "config.h"
-#include <sys/wait.h>
 #include <unistd.h>
 #include "attributes.h"
 #include "base/daemon.h"
@@ -18,31 +17,26 @@
 #include "virt/health-report.h"
 
 #define POLL_MS 500
-#define LIMIT_S 120
 #define AGAIN_S 5 /* after a pass that failed */
 /* An agent asks for a pass before Pacemaker has recorded its result. */
 #define FOLLOW_UP (2 * QM_S)
 #define END_TIME  (2 * QM_S) /* a stop waits for it */
 
 static struct {
-    GPid pass; /* 0: none runs */
     int64_t due, follow_up;
 } schedule = {.follow_up = INT64_MAX};
 
 static void
-on_pass_ended(GPid pid, gint status, gpointer unused)
+on_pass_ended(int code, void *unused)
 {
-    schedule.pass = 0;
-    if (WIFEXITED(status))
-        schedule.due = qm__deadline_in(WEXITSTATUS(status) * QM_S);
+    if (code >= 0)
+        schedule.due = qm__deadline_in(code * QM_S);
 }
 
 static gboolean
 poll_schedule(gpointer unused)
 {
-    g_autoptr(GError) why = NULL;
-
-    if (schedule.pass != 0)
+    if (qm__role_count(QM_ROLE_RECONCILE) > 0)
         return G_SOURCE_CONTINUE;
     /* A pass would compete with a worker whose guest is paused. */
     if (!qm__moves_are_running() && qm__attributes_pending() &&
@@ -55,10 +49,8 @@ poll_schedule(gpointer unused)
     else if (!qm__passed(schedule.due))
         return G_SOURCE_CONTINUE;
     schedule.due = qm__deadline_in(AGAIN_S * QM_S);
-    schedule.pass =
-        qm__node_spawn("--reconcile", NULL, -1, on_pass_ended, NULL, &why);
-    if (schedule.pass == 0)
-        qm__warning("cannot retry failed actions: %s", why->message);
+    (void) qm__role_spawn(QM_ROLE_RECONCILE,
+                          &(qm_role_order){.ended = on_pass_ended});
     return G_SOURCE_CONTINUE;
 }
 
@@ -71,7 +63,6 @@ qm__reconcile_begin(void)
     (void) g_timeout_add(POLL_MS, poll_schedule, NULL);
 }
 
-/* A pass in progress goes on: it may be about to remove a stop's hold. */
 void
 qm__reconcile_end(void)
 {
@@ -89,7 +80,6 @@ run_pass(void (*apply)(qm_pass *p))
     g_autoptr(GError) why = NULL;
     g_auto(qm_pass) pass = {0};
 
-    (void) alarm(LIMIT_S);
     (void) g_mkdir_with_parents(dir, 0700); /* else the lock fails */
     if (!qm__lock_take(path, "the reconciler", 0, &lock, &why) ||
         !qm__pass_observe(&pass, &why)) {

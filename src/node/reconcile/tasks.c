@@ -6,6 +6,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/daemon.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -160,21 +161,21 @@ bool
 qm__task_start(qm_task task, const qm_pass_vm *vm, GError **error)
 {
     const qm_params *params = qm__config_params(vm->config);
-    const char *const settings[][2] = {
-        {PREFIX "NAME", tasks[task].name},
-        {PREFIX "RESOURCE", vm->view.resource},
-        {PARAMETER "vault", vm->wait != NULL ? vm->wait->vault : params->vault},
-        {PARAMETER "hypervisor",
-         vm->wait != NULL ? vm->wait->hypervisor : params->hypervisor},
-    };
-    g_auto(GStrv) environment = g_get_environ();
+    const char *const settings[] = {
+        PREFIX "NAME",
+        tasks[task].name,
+        PREFIX "RESOURCE",
+        vm->view.resource,
+        PARAMETER "vault",
+        vm->wait != NULL ? vm->wait->vault : params->vault,
+        PARAMETER "hypervisor",
+        vm->wait != NULL ? vm->wait->hypervisor : params->hypervisor,
+        NULL};
 
-    for (size_t i = 0; i < G_N_ELEMENTS(settings); i++)
-        if (settings[i][1] != NULL)
-            environment = g_environ_setenv(environment, settings[i][0],
-                                           settings[i][1], TRUE);
     return qm__task_is_running(task, vm->view.resource) ||
-           qm__node_spawn("--task", environment, -1, NULL, NULL, error) != 0;
+           qm__role_spawn(QM_ROLE_TASK,
+                          &(qm_role_order){.settings = settings}) != 0 ||
+           qm__fail(error, QM_ERROR_IO, "no process could be started");
 }
 
 int

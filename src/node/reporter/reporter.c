@@ -24,9 +24,9 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/fence-watch.h"
 #include "replica.h"
+#include "node/roles.h"
 #include "reporter.h"
 
-#define NAME          "quickmig-reporter"
 #define PROGRAM       "program" /* a file: which one quickmigd was started from */
 #define TICK_MS       1000
 #define CALL          (10 * QM_S)
@@ -38,7 +38,6 @@
 #define FIRST_VAULTS  (300 * QM_S)
 #define WITNESS_EVERY (10 * QM_S)
 #define NOTES_STEP    (30 * QM_S) /* from one reporter's turn to the next */
-#define HUNG_S        180
 
 typedef struct {
     qm_node self;
@@ -69,36 +68,17 @@ is_current_program(bool claim)
            (claim ? qm__store_text(path, own, NULL) : current == NULL);
 }
 
-static void
-leave_session(gpointer unused)
-{
-    (void) setsid();
-}
-
-static bool
-spawn_detached(const char *name, const char *role, GError **error)
-{
-    const char *argv[] = {"/proc/self/exe", name, role, NULL};
-
-    return g_spawn_async("/", (char **) argv, NULL,
-                         G_SPAWN_FILE_AND_ARGV_ZERO |
-                             G_SPAWN_STDOUT_TO_DEV_NULL |
-                             G_SPAWN_STDERR_TO_DEV_NULL,
-                         leave_session, NULL, NULL, error);
-}
-
 void
 qm__reporter_ensure(void)
 {
     static int64_t next;
-    g_autoptr(GError) why = NULL;
 
     if (!qm__passed(next) || !qm__runtime_prepare(NULL, NULL))
         return;
     next = qm__deadline_in(START_EVERY);
     (void) is_current_program(true);
-    if (!qm__reporter_runs() && !spawn_detached(NAME, "--report", &why))
-        qm__warning("cannot record events: %s", why->message);
+    if (!qm__reporter_runs())
+        (void) qm__role_spawn(QM_ROLE_REPORT, NULL);
 }
 
 static bool
@@ -125,7 +105,7 @@ read_cib(reporter *r)
     r->outbox.quorate =
         qm__cib_load(qm__deadline_in(CALL), &cib, &why) && cib->quorum;
     r->cib_read_at = qm__now();
-    (void) alarm(HUNG_S);
+    qm__role_restart_timeout();
     if (cib == NULL)
         return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
     if (qm__mesh_configure(r->replica.mesh, cib) || !r->has_key)
@@ -218,7 +198,7 @@ start_witness(reporter *r)
         return;
     r->witness_at = qm__deadline_in(WITNESS_EVERY);
     if (!qm__daemon_runs()) /* a failure is retried */
-        (void) spawn_detached("quickmigd", "--witness", NULL);
+        (void) qm__role_spawn(QM_ROLE_WITNESS, NULL);
 }
 
 static void
@@ -291,9 +271,8 @@ qm__reporter_main(void)
 
     if (!qm__lock_take(path, "the events", 0, &lock, NULL))
         return EXIT_SUCCESS;
-    (void) alarm(HUNG_S);
     (void) signal(SIGPIPE, SIG_IGN);
-    openlog(NAME, 0, LOG_DAEMON);
+    openlog(QM_REPORTER_NAME, 0, LOG_DAEMON);
     if (!prepare(&r, &why)) {
         qm__warning("cannot record events: %s", why->message);
         return EXIT_FAILURE;

@@ -8,6 +8,8 @@
  * notifications; see doc/internals/events.md.
  */
 
+#define QM_REPORTER_NAME "quickmig-reporter"
+
 /* Starts it, unless this version of it runs. */
 void qm__reporter_ensure(void);
 /* `quickmigd --report` */

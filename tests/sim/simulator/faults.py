@@ -17,7 +17,7 @@ FILE_HANG = 100                 # seconds; longer than any action's timeout
 # quickmigd's periodic work is swept by itself.
 BACKGROUND = re.compile(
     "init|Node|quickmig-reporter|"
-    "quickmigd(?!-(send|receive|request|monitors))")
+    "quickmigd(?!-(send|receive|request))")
 VERBS = re.compile("--(query|update|delete|move|clear|refresh|cleanup|patch|"
                    "set-parameter|delete-parameter)$")
 CHANGES = re.compile(

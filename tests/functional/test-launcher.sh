@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 #
-# quickmigd's process for monitors: it answers as the agent itself does; where
-# it does not (ended, stopped, killed in the middle, replaced by an upgrade) the
-# agent's front runs the agent; no monitor outlives the front that asked.
+# quickmigd's launcher: it answers as the agent itself does.  If it has ended, is stopped or
+# was replaced by an upgrade, the agent's front executes the agent.  No action outlives its front,
+# and none depends on the launcher once it has begun.
 
 # shellcheck source-path=SCRIPTDIR source=functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/functions.sh" || exit 1
@@ -30,7 +30,7 @@ mkfifo /run/life
 # It lives as long as somebody has the other end of its standard input.
 begin() { # [PROGRAM]
     exec 8<>/run/life
-    "${1:-$QM_BUILD/src/node/quickmigd}" --monitors </run/life 8>&- &
+    "${1:-$QM_BUILD/src/node/quickmigd}" --launcher "$(printf %064d 0 | tr 0 .)" </run/life 8>&- &
     PID=$!
     wait_until 5 answers || fail "it does not answer"
 }
@@ -76,7 +76,7 @@ monitor_by() { # PROGRAM VAULT
 
 step "as the agent itself"
 begin
-[[ $(stat -c %a /run/quickmig/monitors.sock) == 700 ]] || fail "not root's alone"
+[[ $(stat -c %a /run/quickmig/launcher.sock) == 700 ]] || fail "not root's alone"
 for vault in /run/none "" relative iscsi://nonsense; do
     for who in "$FRONT" "$AGENT"; do
         monitor_by "$who" "$vault"
@@ -87,7 +87,11 @@ for vault in /run/none "" relative iscsi://nonsense; do
 done
 grep -q 'VirtualMachine\[.* vm1: error' /run/log || fail "nothing in the log"
 
-step "what is not a plain monitor is not its business"
+step "an action that Pacemaker has scheduled"
+SCHEDULED=(OCF_RESKEY_CRM_meta_on_node=n1 OCF_RESKEY_vault=)
+expect_exit 5 env "${SCHEDULED[@]}" "$FRONT" start
+
+step "health checks, and actions that are run by hand, stay with their caller"
 expect_exit $OWN "$FRONT" start
 expect_exit $OWN env OCF_CHECK_LEVEL=10 "$FRONT" monitor
 expect_exit $OWN "$FRONT" monitor again
@@ -104,6 +108,33 @@ front=$!
 wait_until 5 blocked || fail "no monitor under way"
 kill -KILL $front
 wait_until 5 no_child || fail "its monitor goes on"
+
+step "also one that is stopped"
+env "${SCHEDULED[@]}" "$FRONT" start 2>/run/full &
+front=$!
+wait_until 5 blocked || fail "no action in progress"
+[[ $(pgrep -x VirtualMachine) == "$(child)" && $(pgrep -f 'quickmig/VirtualMachine start$') == "$(child)" ]] ||
+    fail "it does not look like the agent: $(pgrep -a -f start)"
+kill -STOP "$(child)"
+kill -KILL $front
+wait_until 5 no_child || fail "its action survives"
+
+step "an action that dies is not repeated"
+env "${SCHEDULED[@]}" "$FRONT" start 2>/run/full &
+front=$!
+wait_until 5 blocked || fail "no action in progress"
+kill -KILL "$(child)"
+expect_exit 137 wait $front
+
+step "an action outlives the launcher"
+env "${SCHEDULED[@]}" "$FRONT" start 2>/run/full &
+front=$!
+wait_until 5 blocked || fail "no action in progress"
+end
+dd if=/run/full of=/dev/null bs=4096 count=4 status=none
+expect_exit 5 wait $front
+dd if=/dev/zero of=/run/full bs=4096 oflag=nonblock status=none 2>/dev/null
+OCF_RESKEY_vault='' begin
 
 step "a monitor that dies is done by the agent"
 "$FRONT" monitor 2>/run/full &

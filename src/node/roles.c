@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The roles of quickmigd's processes.  doc/internals/processes.md says who
+ * starts each, and when.
+ */
+#include "config.h"
+#include <signal.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+#include "backups.h"
+#include "node.h"
+#include "node/reconcile/reconcile.h"
+#include "node/reporter/reporter.h"
+#include "rehearsals.h"
+#include "requests.h"
+
+#define WORKERS_MAX  32 /* moves.c limits the migrations among them */
+#define REQUESTS_MAX 128
+#define CALL         (5 * QM_S)
+
+static int
+receive_main(void)
+{
+    return qm__worker_main(false);
+}
+
+static int
+send_main(void)
+{
+    return qm__worker_main(true);
+}
+
+/* The agent's probe runs this even where quickmigd will not be started. */
+static int
+spread_main(void)
+{
+    int64_t deadline = qm__deadline_in(CALL);
+    g_autoptr(qm_cluster) cluster = NULL;
+
+    if (qm__cluster_open(deadline, &cluster, NULL)) /* or the first probe */
+        (void) qm__cluster_publish_boot(cluster, deadline, NULL);
+    qm__reporter_ensure(); /* the others then poll the boot id */
+    return qm__spread_main();
+}
+
+static const qm_role_row rows[QM_ROLE_COUNT] = {
+    [QM_ROLE_LAUNCHER] = {"--launcher", qm__launcher_main,
+                          "cannot preload the agent", .limit = 1,
+                          .lifeline = true, .resident = true},
+    [QM_ROLE_WATCH] = {"--watch", qm__watch_main, "snapshots are noticed later",
+                       .limit = 1, .lifeline = true, .resident = true},
+    [QM_ROLE_REPORT] = {"--report", qm__reporter_main, "cannot record events",
+                        .timeout_s = 180, .resident = true,
+                        .title = QM_REPORTER_NAME},
+    /* Its attributes would arrive after the daemon has withdrawn them. */
+    [QM_ROLE_SURVEY] = {"--survey", qm__survey_main, "cannot rate this node",
+                        .limit = 1, .timeout_s = 90, .at_end = SIGKILL},
+    /* It outlives the daemon: it may be about to remove a stop's hold. */
+    [QM_ROLE_RECONCILE] = {"--reconcile", qm__reconcile_main,
+                           "cannot retry failed actions", .limit = 1,
+                           .timeout_s = 120},
+    [QM_ROLE_SEND] = {"--send", send_main, "cannot start a worker",
+                      .limit = WORKERS_MAX},
+    [QM_ROLE_RECEIVE] = {"--receive", receive_main, "cannot start a worker",
+                         .limit = WORKERS_MAX},
+    [QM_ROLE_REQUEST] = {"--request", qm__request_main,
+                         "cannot serve a request", .limit = REQUESTS_MAX},
+    [QM_ROLE_EXAMINE] = {"--examine", qm__examine_main,
+                         "cannot examine this node", .limit = 1},
+    [QM_ROLE_TRY_POOL] = {"--try-pool", qm__pool_trial_main,
+                          "cannot try a vault pool", .limit = 1,
+                          .timeout_s = 60},
+    [QM_ROLE_FIRMWARE] = {"--firmware", qm__firmware_main,
+                          "UEFI variables and TPMs are left to the monitors",
+                          .limit = 1},
+    [QM_ROLE_BACKUPS] = {"--backups", qm__backups_main,
+                         "cannot start the scheduled backups", .limit = 1,
+                         .at_end = SIGTERM},
+    [QM_ROLE_REHEARSALS] = {"--rehearsals", qm__rehearsals_main,
+                            "cannot rehearse failovers", .limit = 1,
+                            .at_end = SIGKILL, .lifeline = true},
+    [QM_ROLE_REHEARSE] = {"--rehearse", qm__rehearse_main},
+    [QM_ROLE_TASK] = {"--task", qm__task_main,
+                      "cannot start a task of the reconciler"},
+    [QM_ROLE_EVACUATE] =
+        {"--evacuate", qm__evacuate_main,
+         "cannot migrate the VMs whose network has no carrier"},
+    [QM_ROLE_BALANCE] = {"--balance", qm__balance_main,
+                         "cannot even out the nodes' load"},
+    [QM_ROLE_SPREAD] = {"--spread", spread_main},
+    [QM_ROLE_WITNESS] = {"--witness", qm__witness_main,
+                         "cannot offer takeovers", .timeout_s = 120},
+};
+
+static const qm_role_row *own;
+
+const qm_role_row *
+qm__role_row(qm_role role)
+{
+    return &rows[role];
+}
+
+const qm_role_row *
+qm__role_find(const char *option)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
+        if (strcmp(rows[i].option, option) == 0)
+            return &rows[i];
+    return NULL;
+}
+
+void
+qm__role_restart_timeout(void)
+{
+    if (own != NULL && own->timeout_s != 0)
+        (void) alarm(own->timeout_s);
+}
+
+int
+qm__role_run(const qm_role_row *row)
+{
+    g_autofree char *name = g_strconcat("qm", row->option + 1, NULL);
+
+    (void) prctl(PR_SET_NAME, name); /* only the daemon is "quickmigd" */
+    own = row;
+    qm__role_restart_timeout();
+    return row->run();
+}
