@@ -13,6 +13,7 @@
 #include "node.h"
 #include "node/reconcile/reconcile.h"
 #include "node/reporter/reporter.h"
+#include "pacemaker/cib-copy.h"
 #include "rehearsals.h"
 #include "requests.h"
 
@@ -49,6 +50,9 @@ static const qm_role_row rows[QM_ROLE_COUNT] = {
     [QM_ROLE_LAUNCHER] = {"--launcher", qm__launcher_main,
                           "cannot preload the agent", .limit = 1,
                           .lifeline = true, .resident = true},
+    [QM_ROLE_CIB] = {"--cib", qm__cib_copy_main,
+                     "cannot keep a copy of the CIB", .limit = 1,
+                     .at_end = SIGKILL, .lifeline = true, .resident = true},
     [QM_ROLE_WATCH] = {"--watch", qm__watch_main, "snapshots are noticed later",
                        .limit = 1, .lifeline = true, .resident = true},
     [QM_ROLE_REPORT] = {"--report", qm__reporter_main, "cannot record events",

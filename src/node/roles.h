@@ -12,6 +12,7 @@
 
 typedef enum {
     QM_ROLE_LAUNCHER,
+    QM_ROLE_CIB,
     QM_ROLE_WATCH,
     QM_ROLE_REPORT,
     QM_ROLE_SURVEY,

@@ -104,6 +104,8 @@ bool qm__capacity_is_ours(const char *cpu, const char *memory, const char *ours,
 bool qm__library_call(const char *const *request, const char *input,
                       const char *what, int64_t deadline, char **ret_out,
                       GError **error);
+/* The path of quickmig-pcmk. */
+const char *qm__library_program(void);
 /* As qm__spawn_fed(); @input may be NULL. */
 bool
 qm__tool_run(const char *const *argv, const char *input, int64_t deadline,

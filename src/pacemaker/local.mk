@@ -14,6 +14,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/carrier.h \
 	src/pacemaker/change.c \
 	src/pacemaker/change.h \
+	src/pacemaker/cib-copy.c \
+	src/pacemaker/cib-copy.h \
 	src/pacemaker/cib-given.c \
 	src/pacemaker/cib-given.h \
 	src/pacemaker/cib-load.c \
@@ -114,6 +116,7 @@ src_pacemaker_quickmig_pcmk_SOURCES = \
 	src/pacemaker/client/client-controller.c \
 	src/pacemaker/client/client-fencer.c \
 	src/pacemaker/client/client-main.c \
+	src/pacemaker/client/client-serve.c \
 	src/pacemaker/client/client.h \
 	$(NULL)
 src_pacemaker_quickmig_pcmk_CFLAGS = $(AM_CFLAGS) $(PIE_CFLAGS)

@@ -11,6 +11,7 @@
 #include <crm_config.h>
 #include <crm/common/results.h>
 #include "base/fail.h"
+#include "cib-copy.h"
 #include "internal.h"
 
 #define CLIENT QM_LIBEXECDIR "/quickmig/quickmig-pcmk"
@@ -46,18 +47,27 @@ client_failed(int code, char *reason, GError **error)
     return false;
 }
 
+const char *
+qm__library_program(void)
+{
+    const char *program = secure_getenv("QM_PCMK_PROGRAM"); /* for tests */
+
+    return program != NULL ? program : CLIENT;
+}
+
 bool
 qm__library_call(const char *const *request, const char *input,
                  const char *what, int64_t deadline, char **ret_out,
                  GError **error)
 {
-    const char *program = secure_getenv("QM_PCMK_PROGRAM"); /* for tests */
     g_autoptr(GPtrArray) argv = g_ptr_array_new();
     g_autofree char *out = NULL, *err = NULL;
     g_autoptr(GError) why = NULL;
     int code;
 
-    g_ptr_array_add(argv, (char *) (program != NULL ? program : CLIENT));
+    if (ret_out != NULL && qm__cib_copy_ask(request, deadline, ret_out))
+        return true;
+    g_ptr_array_add(argv, (char *) qm__library_program());
     while (*request != NULL)
         g_ptr_array_add(argv, (char *) *request++);
     g_ptr_array_add(argv, NULL);

@@ -5,8 +5,8 @@
 # timeout: 400
 #
 # quickmigd as a clone: it is started everywhere and again when it dies, its
-# VMs untouched; monitors are done by a process of its, and without that one as
-# well; a QEMU that dies is reported at once, long before the next
+# VMs untouched; monitors and reads of the CIB work with its resident processes and
+# without them; a QEMU that dies is reported at once, long before the next
 # monitor, also after libvirtd was restarted; moves and stops are no failures.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
@@ -239,6 +239,30 @@ takes_back() {
     cluster_idle
 }
 
+cib_keeper() {
+    on "$HERE" pgrep -f 'quickmig-pcmk serve'
+}
+
+# Without quickmig-pcmk, only the copy can answer.
+_copy_answers() {
+    on "$HERE" env QM_PCMK_PROGRAM=/bin/false quickmig status vm1
+}
+
+cib_copy() {
+    local pid
+    say "--- the resident copy of the CIB, and without it"
+    lab_wait_until 30 _copy_answers || die "the copy is not used"
+    [[ $(on "$HERE" stat -c %a /run/quickmig/cib.sock) == 700 ]] || die "not root's alone"
+    on "$HERE" python3 - <"$QM_SRC/tests/cluster/check-cib-copy.py" || die "the copy is wrong"
+    pid=$(cib_keeper)
+    on "$HERE" kill -STOP "$pid"
+    is_refused _copy_answers || die "a stopped process has answered"
+    on "$HERE" quickmig status vm1 || die "status while it is stopped"
+    on "$HERE" kill -KILL "$pid"
+    on "$HERE" quickmig status vm1 || die "status without it"
+    lab_wait_until 30 _copy_answers || die "it is not started again"
+}
+
 # Its agent looks at the lock that the daemon takes.
 starts_often() {
     local i agent=/usr/lib/ocf/resource.d/quickmig/Node
@@ -268,6 +292,7 @@ vm_start vm1
 HERE=$(vm_node vm1)
 monitors
 monitors_spare_the_vault
+cib_copy
 daemon_dies
 with_all no_false_alarm
 with_all monitor_is_first

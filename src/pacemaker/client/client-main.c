@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * quickmig-pcmk makes one request through Pacemaker's libraries and exits.
+ * Only "serve" stays, for as long as quickmigd does.
  *
  * The libraries have global state, attach to GLib's default main context, abort
  * on errors, and block while a daemon hangs.  In a process of their own they
@@ -40,6 +41,7 @@ static const struct {
     {"fail", "NODE RESOURCE", 2, 2, client_fail},
     {"refresh", "NODE RESOURCE", 2, 2, client_refresh},
     {"dc-state", "", 0, 0, client_dc_state},
+    {"serve", "SOCKET", 1, 1, client_serve},
 };
 
 static G_GNUC_NORETURN void

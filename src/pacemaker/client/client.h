@@ -18,6 +18,9 @@ int client_select(char **args);
 int client_await_quiet(char **args);
 int client_node_attribute(char **args);
 
+/* client-serve.c: returns only if it fails. */
+int client_serve(char **args);
+
 /* client-fencer.c */
 int client_fence_history(char **args);
 int client_fence_devices(char **args);

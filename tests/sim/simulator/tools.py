@@ -156,6 +156,8 @@ class Tools:
                     self.cib.set_attribute(call.node, str(name), None)
             case ["delete-all", xpath] if xpath.startswith("/cib/status"):
                 self.cib.remove(self.cib.root.xpath(xpath))
+            case ["serve", _]:
+                pass    # quickmigd has ended, and so has its input
             case ["dc-state"]:
                 return success("S_IDLE\n" if self.controller.idle()
                                else "S_TRANSITION_ENGINE\n")
