@@ -21,7 +21,7 @@ said() { # TEXT
 }
 
 move_to() { # NODE
-    follow $PAGE "4. Test live migration and failover" "s/n2/$1/"
+    follow $PAGE "3. Check it" "/doctor/d; s/n2/$1/"
     said "web runs on $1" # these hosts' clocks are too coarse for its downtime
     works "$1" grep -E ' resume: ' $LOG
     [[ ${OUT##*$'\n'} == *' receive: resume: '* ]] || fail "it was not live: $OUT"
