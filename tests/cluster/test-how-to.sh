@@ -25,7 +25,7 @@ task() { # HEADING MAXIMUM-OF-COMMANDS
     local commands node
     say "--- $1"
     commands=$(sed -n "/^## $1\$/,/^\`\`\`\$/p" "$QM_SRC/doc/guides/how-to.md" |
-        sed '1,/^```sh/d; $d')
+        sed '1,/^```sh/d; $d' | sed "s|/srv/backup|$SHARED/backup|")
     [[ -n $commands && $(wc -l <<<"$commands") -le $2 ]] || die "$1: $commands"
     node=$(other_node db)
     [[ $commands != *vir[st]* ]] || node=$(vm_node db)
