@@ -17,7 +17,6 @@ guidesdir = $(docdir)/guides
 dist_guides_DATA = \
 	doc/guides/ansible.md \
 	doc/guides/backup.md \
-	doc/guides/disaster-recovery.md \
 	doc/guides/proxmox.md \
 	doc/guides/cluster-setup.md \
 	doc/guides/console-events.png \
@@ -42,7 +41,7 @@ dist_guides_DATA = \
 	doc/guides/sbd.md \
 	doc/guides/shared-lvm.md \
 	doc/guides/ceph.md \
-	doc/guides/file-server-outages.md \
+	doc/guides/essentials.md \
 	doc/guides/storage-loss.md \
 	doc/guides/iscsi.md \
 	doc/guides/nfs.md \

@@ -188,7 +188,7 @@ lose_cib() { # stop-orphan-resources
     jq -e --arg s "$2" '.pools[0].orphans | map({(.vm): .}) | add |
         .web.state == $s and .db.state == $s and .off.unprotected' \
         <<<"$OUT" >/dev/null || die "$OUT"
-    guide n1 pools "quickmig pool recover"
+    guide n1 recovery "quickmig pool recover"
     says "^off skipped: it was returned to libvirt"
     cluster_idle
     for vm in web db; do vm_same_boot "$vm"; done

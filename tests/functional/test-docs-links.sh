@@ -5,6 +5,7 @@
 #
 # Every relative link in a Markdown file leads to a file of the project, and
 # every #anchor to a heading.  doc/local.mk installs every page and picture.
+# The page of essentials keeps to its length.
 set -e -o pipefail
 # shellcheck source=tests/style/files.sh
 . "${QM_SRC:?the source directory}/tests/style/files.sh"
@@ -77,6 +78,11 @@ listed = set(filter(is_page, re.sub(r"#.*", "", read("doc/local.mk")).split()))
 pages = set(filter(is_page, files))
 errors += [f"{path} is not in doc/local.mk" for path in sorted(pages - listed)]
 errors += [f"doc/local.mk: {path}: no such file" for path in sorted(listed - pages)]
+
+ESSENTIALS, MAX_WORDS = "doc/guides/essentials.md", 3000
+words = len(read(ESSENTIALS).split())  # as wc -w counts
+if words > MAX_WORDS:
+    errors.append(f"{ESSENTIALS} has {words} words; the limit is {MAX_WORDS}")
 
 if errors:
     sys.exit("\n".join(f"FAIL: {error}" for error in errors))

@@ -102,7 +102,7 @@ class Trial:
         yield from self.steps.settle()
 
     def after_outage(self):
-        """As doc/guides/file-server-outages.md describes it."""
+        """As doc/guides/storage-loss.md describes it."""
         if self.world.cib.root.xpath("//primitive[@type='Node']"):
             yield DAEMON_RETRIES
             yield from self.steps.settle()
