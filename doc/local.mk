@@ -79,18 +79,23 @@ dist_internals_DATA = \
 	doc/internals/benchmarks.md \
 	doc/internals/chaos-tests.md \
 	doc/internals/cockpit.md \
+	doc/internals/crash-detection.md \
 	doc/internals/excuses.md \
 	doc/internals/crash-tests.md \
 	doc/internals/disk-ownership.md \
 	doc/internals/lifecycle.dot \
 	doc/internals/events.md \
 	doc/internals/fault-tests.md \
+	doc/internals/fingerprints.md \
+	doc/internals/libvirt-versions.md \
 	doc/internals/lifecycle.md \
 	doc/internals/model.md \
 	doc/internals/protocol.md \
 	doc/internals/reconciler.md \
 	doc/internals/rehearsals.md \
+	doc/internals/scsi-targets.md \
 	doc/internals/security-tests.md \
+	doc/internals/send.md \
 	doc/internals/simulated-cluster.md \
 	doc/internals/survey.md \
 	doc/internals/undocumented.md \
