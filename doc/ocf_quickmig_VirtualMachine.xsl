@@ -40,6 +40,7 @@ The default applies instead, or for these parameters the safest value:
 .BR on_restore_failure=block ,
 .BR on_guest_crash=preserve ,
 .BR health_check=report ,
+.BR on_storage_loss=wait ,
 .BR reserve_disks=true ,
 .BR migration_tls=true .
 The valid entries of a
