@@ -17,7 +17,6 @@ guidesdir = $(docdir)/guides
 dist_guides_DATA = \
 	doc/guides/ansible.md \
 	doc/guides/backup.md \
-	doc/guides/disaster-recovery.md \
 	doc/guides/proxmox.md \
 	doc/guides/cluster-setup.md \
 	doc/guides/console-events.png \
@@ -42,7 +41,7 @@ dist_guides_DATA = \
 	doc/guides/sbd.md \
 	doc/guides/shared-lvm.md \
 	doc/guides/ceph.md \
-	doc/guides/file-server-outages.md \
+	doc/guides/essentials.md \
 	doc/guides/storage-loss.md \
 	doc/guides/iscsi.md \
 	doc/guides/nfs.md \
@@ -77,17 +76,30 @@ dist_internals_DATA = \
 	doc/internals/architecture.md \
 	doc/internals/backup-format.md \
 	doc/internals/batches.md \
+	doc/internals/benchmarks.md \
 	doc/internals/chaos-tests.md \
+	doc/internals/cockpit.md \
+	doc/internals/crash-detection.md \
 	doc/internals/excuses.md \
 	doc/internals/crash-tests.md \
+	doc/internals/disk-ownership.md \
 	doc/internals/lifecycle.dot \
 	doc/internals/events.md \
+	doc/internals/fault-tests.md \
+	doc/internals/fingerprints.md \
+	doc/internals/libvirt-versions.md \
 	doc/internals/lifecycle.md \
 	doc/internals/model.md \
 	doc/internals/protocol.md \
 	doc/internals/reconciler.md \
+	doc/internals/rehearsals.md \
+	doc/internals/scsi-targets.md \
+	doc/internals/security-tests.md \
+	doc/internals/send.md \
 	doc/internals/simulated-cluster.md \
+	doc/internals/survey.md \
 	doc/internals/undocumented.md \
+	doc/internals/yielding.md \
 	$(NULL)
 
 decisionsdir = $(docdir)/internals/decisions
