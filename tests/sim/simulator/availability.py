@@ -114,7 +114,7 @@ class Availability:
         return (node.up and not node.cut and
                 self.world.libvirt[node.name].state == "start")
 
-    def has_capacity(self, node, vm):
+    def has_capacity(self, node, *vms):
         def use(owner):
             return collections.Counter({
                 pair.get("name"): int(pair.get("value"))
@@ -122,8 +122,8 @@ class Availability:
         if not self.cib.root.xpath("//nvpair[@name='placement-strategy' and "
                                    "@value!='default']"):
             return True
-        guests = {vm, *(qemu.name for qemu in
-                        self.world.libvirt[node.name].active.values())}
+        guests = {*vms, *(qemu.name for qemu in
+                          self.world.libvirt[node.name].active.values())}
         return sum((use(f"primitive[@id='{name}']") for name in guests),
                    collections.Counter()) <= use(f"node[@id='{node.id}']")
 
@@ -178,8 +178,18 @@ class Availability:
                 all(self.is_wanted(g.name) and self.fails_over(g.name) and
                     not g.broken_on for g in guests) and
                 all(self.works(n) for n in others if n.up) and
-                all(any(self.could_host(n, g.name) for n in others)
-                    for g in guests))
+                self.fit_together([g.name for g in guests], others))
+
+    def fit_together(self, vms, nodes):
+        """Fencing a node powers all its guests off, so each needs a place."""
+        arrivals = {node: [] for node in nodes}
+        for vm in vms:
+            node = next((n for n in nodes if self.could_host(n, vm) and
+                         self.has_capacity(n, vm, *arrivals[n])), None)
+            if node is None:
+                return False
+            arrivals[node].append(vm)
+        return True
 
     # --- commands ---
 
