@@ -225,7 +225,7 @@ class Events:
 
     AGENT = rb"quickmig/VirtualMachine (start|stop|migrate_to|migrate_from)"
     STOP = rb"quickmig/VirtualMachine stop"
-    WORKER = rb"quickmigd --[a-z]"
+    WORKER = rb"quickmigd --[a-z]|quickmig-pcmk serve"
 
     def kill_agent(self, node, after):
         if not self.wait_for(node, self.AGENT):
@@ -248,7 +248,8 @@ class Events:
                            signal.SIGKILL)
 
     def freeze_daemon(self, node, for_):
-        return self.still(node, rb"^\S*quickmigd *$", for_)
+        return self.still(node, rb"^\S*quickmigd *$|quickmigd --(launcher|"
+                          rb"watch)|quickmig-pcmk serve", for_)
 
     def kill_worker(self, node, after):
         if not self.wait_for(node, self.WORKER):

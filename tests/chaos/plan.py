@@ -108,9 +108,9 @@ DISTURBANCES = {
         "node": anywhere(r), "after": ms(r, 10, 1000),
         "for": ms(r, 200, 6000)}),
     "kill-daemon": (3, "quickmigd", lambda r: {"node": anywhere(r)}),
-    "freeze-daemon": (1, "quickmigd stands still", lambda r: {
+    "freeze-daemon": (1, "quickmigd and its helpers stand still", lambda r: {
         "node": anywhere(r), "for": ms(r, 200, 8000)}),
-    "kill-worker": (4, "quickmigd's process for one move", lambda r: {
+    "kill-worker": (4, "quickmigd's workers and helpers", lambda r: {
         "node": anywhere(r), "after": ms(r, 10, 2000)}),
     "kill-gate": (4, "one of the VM's gates, where it runs", lambda r: {}),
     "kill-qemu": (3, "the VM's QEMU", lambda r: {}),
