@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The roles of quickmigd's processes.  doc/internals/processes.md says who
- * starts each, and when.
+ * The roles of quickmigd's processes.  doc/internals/architecture.md has a
+ * picture.
  */
 #include "config.h"
 #include <signal.h>
