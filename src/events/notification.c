@@ -28,6 +28,7 @@ typedef struct {
     GHashTable *flaps;     /* key to how often it began within the hour */
     unsigned sent;         /* within the hour */
     int64_t last_sent;
+    bool has_baseline;
 } account;
 
 qm_notification *
@@ -63,6 +64,24 @@ qm__notification_receipt(const qm_notification *n, const qm_receiver *r,
     return qm__ev_new(now_us, QM_EV_RECEIPT, r->id, NULL, ids->str);
 }
 
+qm_ev *
+qm__notification_baseline(const GPtrArray *log, const qm_ev *receiver)
+{
+    g_autoptr(GString) ids = g_string_new(NULL);
+    unsigned count = 0;
+
+    QM_EACH_IN (const qm_ev, ev, log) {
+        if (ev->level < QM_LEVEL_END ||
+            receiver->time_us - ev->time_us >= GIVE_UP)
+            continue;
+        if (++count > EVENTS_MAX)
+            return NULL;
+        g_string_append_printf(ids, "%s ", ev->id);
+    }
+    return qm__ev_new(receiver->time_us, QM_EV_RECEIPT, receiver->subject, NULL,
+                      ids->str);
+}
+
 /* Another node's clock may be ahead. */
 static int64_t
 age_of(const account *a, int64_t time_us)
@@ -82,6 +101,10 @@ read_receipts(account *a, const GPtrArray *log)
         ids = g_strsplit(ev->detail, " ", -1);
         for (char **id = ids; *id != NULL; id++)
             g_hash_table_add(a->delivered, *id);
+        if (ev->time_us == a->receiver->added_us) {
+            a->has_baseline = true;
+            continue;
+        }
         a->sent += age_of(a, ev->time_us) < HOUR;
         a->last_sent = ev->time_us;
     }
@@ -105,7 +128,7 @@ count_flaps(const account *a, const qm_incident *incident)
 static bool
 is_pending(const account *a, const qm_ev *ev)
 {
-    return ev->time_us >= a->receiver->added_us &&
+    return (a->has_baseline || ev->time_us >= a->receiver->added_us) &&
            a->now - ev->time_us < GIVE_UP &&
            !g_hash_table_contains(a->delivered, ev->id) &&
            !(ev->topic == QM_TOPIC_DELIVERY &&

@@ -25,6 +25,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_notification, qm__notification_free)
 /* The event that records its delivery. */
 qm_ev *qm__notification_receipt(const qm_notification *n, const qm_receiver *r,
                                 int64_t now_us);
+/* A receipt for what has happened before that @receiver event.  With it, the
+ * clocks do not decide what is new.  NULL: it would be too long. */
+qm_ev *qm__notification_baseline(const GPtrArray *log, const qm_ev *receiver);
 
 /* --- deliver.c --- */
 

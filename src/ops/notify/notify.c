@@ -75,6 +75,7 @@ store(const qm_receiver *r, bool wanted, GError **error)
     g_autoptr(GPtrArray) all = qm__receivers(log);
     g_autoptr(qm_ev) change = qm__receiver_change(log, r, wanted);
     const qm_receiver *same = qm__receiver_require(all, r->id, NULL);
+    g_autoptr(qm_ev) baseline = NULL;
 
     if (wanted && same == NULL && all->len >= QM_RECEIVERS_MAX)
         return qm__refuse(
@@ -82,7 +83,10 @@ store(const qm_receiver *r, bool wanted, GError **error)
             "there are %d receivers already; one mailto URL can have "
             "several addresses, separated by commas",
             QM_RECEIVERS_MAX);
-    return (wanted && same != NULL && same->kind == r->kind) ||
+    if (wanted && same != NULL && same->kind == r->kind)
+        return true;
+    baseline = wanted ? qm__notification_baseline(log, change) : NULL;
+    return (baseline == NULL || qm__ev_log_add(baseline, error)) &&
            qm__ev_log_add(change, error);
 }
 
