@@ -6,6 +6,7 @@ cables, frozen processes, a libvirtd without an init system."""
 import os
 import random
 import signal
+import subprocess
 import threading
 import time
 
@@ -68,7 +69,12 @@ class Events:
 
     def on(self, node, *command, timeout=200):
         """May fail: the node may be dead."""
-        return self.lab.on(node, *command, check=False, timeout=timeout)
+        try:
+            return self.lab.on(node, *command, check=False, timeout=timeout)
+        except subprocess.TimeoutExpired:
+            if command[0] == "quickmig":    # all faults have long ended
+                self.failed.append(f"{' '.join(command)} does not end")
+            raise
 
     def elsewhere(self, *command):
         """On a node that is not likely to be the one in trouble."""

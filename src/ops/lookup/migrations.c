@@ -57,6 +57,7 @@ record_message(GArray *moves, const qm_message *message)
     if (message->job.side == QM_SIDE_SOURCE) {
         m->source = message->job;
         m->has_source = true;
+        m->source_updated = qm__now();
     } else {
         m->target = message->job;
         m->has_target = true;

@@ -12,6 +12,7 @@ typedef struct {
     qm_job source, target; /* the last report of each side */
     bool has_source, has_target;
     int64_t updated; /* monotonic time of the last report */
+    int64_t source_updated;
     bool cancelling; /* somebody has asked for that, in any attempt */
     bool over;       /* for the caller: its end has been shown */
 } qm_migration;

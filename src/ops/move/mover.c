@@ -16,6 +16,7 @@
 #include "ops/diagnose/explain.h"
 
 #define ANSWER       (10 * QM_S) /* for the source's daemon to begin */
+#define SILENCE      (15 * QM_S) /* of a source that reports twice a second */
 #define CALL         (20 * QM_S)
 #define AFTER_CANCEL (30 * QM_S)
 #define BEGIN        (20 * QM_S) /* for Pacemaker to act */
@@ -70,6 +71,14 @@ report_progress(qm_mover *v)
                          cause);
     if (v->request->progress != NULL)
         v->request->progress(v->request->opaque, m);
+}
+
+/* A source that is killed does not report its end. */
+static bool
+is_silent(const qm_migration *m)
+{
+    return m != NULL && m->has_source && !qm__phase_ended(m->source.phase) &&
+           qm__passed(m->source_updated + SILENCE);
 }
 
 /* --- pre-copy ------------------------------------------------------------ */
@@ -151,7 +160,7 @@ is_precopy_over(const qm_mover *v)
 
     if (m == NULL || !m->has_source)
         return qm__passed(v->begin_by);
-    return m->source.phase == QM_PHASE_WAIT ||
+    return m->source.phase == QM_PHASE_WAIT || is_silent(m) ||
            m->source.phase >= QM_PHASE_COMMITTED;
 }
 
@@ -371,19 +380,23 @@ fail_unmoved(const qm_mover *v, const char *node, GError **error)
     return qm__move_refuse_unmoved(v, node, error);
 }
 
-/* Pacemaker is idle, although a pre-copy waits for it.  A stop kills the
- * worker, which then reports nothing. */
+/* Pacemaker is idle, although the migration has not reported its end.  It may
+ * still wait for Pacemaker, or have died. */
 static void
 check_abandoned(qm_mover *v, const qm_migration *m, const qm_arrival *at)
 {
-    if (v->cancelled != NULL || m == NULL || !m->has_source ||
-        m->source.phase > QM_PHASE_WAIT || !qm__passed(v->check_at))
+    bool waits = v->cancelled == NULL && m != NULL && m->has_source &&
+                 m->source.phase <= QM_PHASE_WAIT;
+
+    if ((!waits && !is_silent(m)) || !qm__passed(v->check_at))
         return;
     v->check_at = qm__deadline_in(WITHDRAWN);
     if (qm__dc_state(qm__deadline_in(CALL)) != QM_DC_IDLE)
         return;
-    v->idle = at->nowhere;
-    if (!at->nowhere)
+    v->idle = at->nowhere || is_silent(m);
+    if (is_silent(m))
+        forget_reports(v);
+    else if (!at->nowhere)
         qm__mover_cancel(v, NOT_WANTED);
 }
 
