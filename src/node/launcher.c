@@ -136,7 +136,7 @@ qm__launcher_main(void)
     (void) signal(SIGPIPE, SIG_IGN);
     (void) sigaction(SIGCHLD, &action, NULL);
     if (!open_listener(&p[1].fd, &error)) {
-        qm__warning("%s: %s", qm__role_row(QM_ROLE_LAUNCHER)->failure,
+        qm__warning("%s: %s", qm__roles[QM_ROLE_LAUNCHER].failure,
                     error->message);
         return EXIT_FAILURE;
     }

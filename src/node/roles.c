@@ -6,9 +6,6 @@
  */
 #include "config.h"
 #include <signal.h>
-#include <string.h>
-#include <sys/prctl.h>
-#include <unistd.h>
 #include "backups.h"
 #include "node.h"
 #include "node/reconcile/reconcile.h"
@@ -46,7 +43,7 @@ spread_main(void)
     return qm__spread_main();
 }
 
-static const qm_role_row rows[QM_ROLE_COUNT] = {
+const qm_role_row qm__roles[QM_ROLE_COUNT] = {
     [QM_ROLE_LAUNCHER] = {"--launcher", qm__launcher_main,
                           "cannot preload the agent", .limit = 1,
                           .lifeline = true, .resident = true},
@@ -97,38 +94,3 @@ static const qm_role_row rows[QM_ROLE_COUNT] = {
     [QM_ROLE_WITNESS] = {"--witness", qm__witness_main,
                          "cannot offer takeovers", .timeout_s = 120},
 };
-
-static const qm_role_row *own;
-
-const qm_role_row *
-qm__role_row(qm_role role)
-{
-    return &rows[role];
-}
-
-const qm_role_row *
-qm__role_find(const char *option)
-{
-    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
-        if (strcmp(rows[i].option, option) == 0)
-            return &rows[i];
-    return NULL;
-}
-
-void
-qm__role_restart_timeout(void)
-{
-    if (own != NULL && own->timeout_s != 0)
-        (void) alarm(own->timeout_s);
-}
-
-int
-qm__role_run(const qm_role_row *row)
-{
-    g_autofree char *name = g_strconcat("qm", row->option + 1, NULL);
-
-    (void) prctl(PR_SET_NAME, name); /* only the daemon is "quickmigd" */
-    own = row;
-    qm__role_restart_timeout();
-    return row->run();
-}

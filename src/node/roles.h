@@ -48,9 +48,8 @@ typedef struct {
     const char *title;  /* its argv[0]; NULL: quickmigd */
 } qm_role_row;
 
-/* --- roles.c --- */
+extern const qm_role_row qm__roles[QM_ROLE_COUNT];
 
-const qm_role_row *qm__role_row(qm_role role);
 /* NULL: it is no role's option. */
 const qm_role_row *qm__role_find(const char *option);
 /* In the role's process.  Returns the exit code. */
@@ -58,7 +57,7 @@ int qm__role_run(const qm_role_row *row);
 /* Likewise: its timeout begins again. */
 void qm__role_restart_timeout(void);
 
-/* --- runner.c: in the thread of the main loop, if there is one --- */
+/* --- in the thread of the main loop, if there is one --- */
 
 typedef struct {
     const char *const *settings; /* of its environment: NAME, VALUE..., NULL */

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <fcntl.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -83,7 +84,7 @@ static bool
 launch(process *p, char **environment, const int *fds)
 {
     static int64_t avoid_until;
-    const qm_role_row *row = qm__role_row(p->role);
+    const qm_role_row *row = &qm__roles[p->role];
     int64_t began = qm__now();
 
     if (row->resident || !qm__passed(avoid_until))
@@ -111,7 +112,7 @@ prepare_child(gpointer row)
 static bool
 execute(process *p, char **environment, const int *fds, GError **error)
 {
-    const qm_role_row *row = qm__role_row(p->role);
+    const qm_role_row *row = &qm__roles[p->role];
     const char *argv[] = {
         "/proc/self/exe", row->title != NULL ? row->title : "quickmigd",
         row->option, p->role == QM_ROLE_LAUNCHER ? QM_TITLE_SPACE : NULL, NULL};
@@ -147,7 +148,7 @@ open_input(process *p, const char *text)
 {
     int ends[2];
 
-    if (!qm__role_row(p->role)->lifeline)
+    if (!qm__roles[p->role].lifeline)
         return qm__input_file(text != NULL ? text : "");
     if (pipe2(ends, O_CLOEXEC) < 0)
         return -1;
@@ -159,7 +160,7 @@ open_input(process *p, const char *text)
 static bool
 start(process *p, const qm_role_order *order, GError **error)
 {
-    bool detached = qm__role_row(p->role)->limit == 0;
+    bool detached = qm__roles[p->role].limit == 0;
     g_auto(GStrv) environment = environment_for(order);
     g_auto(qm_fd) null = open("/dev/null", O_WRONLY | O_CLOEXEC);
     g_auto(qm_fd) input = null >= 0 ? open_input(p, order->input) : -1;
@@ -175,7 +176,7 @@ pid_t
 qm__role_spawn(qm_role role, const qm_role_order *order)
 {
     static const qm_role_order none;
-    const qm_role_row *row = qm__role_row(role);
+    const qm_role_row *row = &qm__roles[role];
     g_autoptr(process) p = g_new(process, 1);
     g_autoptr(GError) why = NULL;
     pid_t pid;
@@ -242,7 +243,7 @@ start_residents(gpointer unused)
     static const char *const settings[] = {"LD_BIND_NOW", "1", NULL};
 
     for (qm_role role = 0; role < QM_ROLE_COUNT; role++)
-        if (qm__role_row(role)->resident && qm__role_row(role)->limit > 0)
+        if (qm__roles[role].resident && qm__roles[role].limit > 0)
             (void) qm__role_spawn(role, &(qm_role_order){.settings = settings});
     return G_SOURCE_CONTINUE;
 }
@@ -258,6 +259,37 @@ void
 qm__roles_end(void)
 {
     for (qm_role role = 0; role < QM_ROLE_COUNT; role++)
-        if (qm__role_row(role)->at_end != 0)
-            qm__role_signal(role, 0, qm__role_row(role)->at_end);
+        if (qm__roles[role].at_end != 0)
+            qm__role_signal(role, 0, qm__roles[role].at_end);
+}
+
+/* --- in a role's process -------------------------------------------------- */
+
+static const qm_role_row *own;
+
+const qm_role_row *
+qm__role_find(const char *option)
+{
+    for (size_t i = 0; i < QM_ROLE_COUNT; i++)
+        if (strcmp(qm__roles[i].option, option) == 0)
+            return &qm__roles[i];
+    return NULL;
+}
+
+void
+qm__role_restart_timeout(void)
+{
+    if (own != NULL && own->timeout_s != 0)
+        (void) alarm(own->timeout_s);
+}
+
+int
+qm__role_run(const qm_role_row *row)
+{
+    g_autofree char *name = g_strconcat("qm", row->option + 1, NULL);
+
+    (void) prctl(PR_SET_NAME, name); /* only the daemon is "quickmigd" */
+    own = row;
+    qm__role_restart_timeout();
+    return row->run();
 }

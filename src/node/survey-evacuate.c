@@ -120,7 +120,7 @@ survey_evacuate(const survey *s)
     else if (qm__store_key_file(path, file, &why))
         (void) qm__role_spawn(QM_ROLE_EVACUATE, NULL);
     else
-        qm__warning("%s: %s", qm__role_row(QM_ROLE_EVACUATE)->failure,
+        qm__warning("%s: %s", qm__roles[QM_ROLE_EVACUATE].failure,
                     why->message);
 }
 
