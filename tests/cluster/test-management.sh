@@ -4,8 +4,8 @@
 # timeout: 900
 # all: each case takes minutes; sim/scenarios has them, too
 #
-# A stopped libvirtd, a wrong clock or an array that is away for all nodes costs a running
-# guest nothing.
+# A stopped libvirtd, a wrong clock, a name that cannot be resolved, or an array that is away for
+# all nodes costs a running guest nothing.
 #
 #   test-management.sh [STEP...]
 set -euo pipefail
@@ -55,6 +55,32 @@ wrong_clock() {
     vm_same_boot web
 }
 
+# The gate needs the name to log in again, and a monitor to read the vault.
+lost_name() {
+    local node disk vault
+    say "the array's name cannot be resolved"
+    for node in n1 n2 n3; do
+        on $node sh -c 'echo "10.78.0.254 array" >>/etc/hosts'
+    done
+    disk=$(lab lun create db-disk 64M) vault=$(lab lun create db-vault 512M)
+    plain_vm n1 db --disk-url "${disk/10.78.0.254/array}" --tick 1000 --disk 1000 --live-safe
+    VM_VAULT[db]=$vault
+    ends n1 0 quickmig protect db --vault "${vault/10.78.0.254/array}"
+    cluster_idle
+    vm_remember db
+    for node in n1 n2 n3; do
+        on $node sed -i '/ array$/d' /etc/hosts
+        is_refused on $node getent hosts array || die "$node still resolves it"
+    done
+    lab target restart
+    on n1 crm_resource --refresh --resource db
+    cluster_idle
+    vm_same_boot db
+    has_not_failed db
+    ends n1 0 quickmig move db n2
+    vm_same_boot db
+}
+
 frozen_array() {
     say "the array is away for longer than reconnect_limit"
     vm_remember web
@@ -97,6 +123,6 @@ VM_VAULT[web]=$(lab lun create web-vault 512M)
 ends n1 0 quickmig protect web --vault "${VM_VAULT[web]}"
 ends n1 0 quickmig set web stop_action=shutdown
 cluster_idle
-[[ $# -gt 0 ]] || set -- frozen_array stopped_libvirtd returning_array wrong_clock
+[[ $# -gt 0 ]] || set -- frozen_array stopped_libvirtd returning_array wrong_clock lost_name
 for step; do "$step"; done
 say ok
