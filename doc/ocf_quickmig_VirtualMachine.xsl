@@ -72,8 +72,10 @@ The monitor checks every guest for a crash; see
 .BR on_guest_crash .
 With
 .B health_check
-it also asks the QEMU guest agent whether the guest is alive.
-The domain needs a channel for the agent, and the guest the package
+it also runs the
+.BR monitor_scripts ,
+or else asks the QEMU guest agent whether the guest is alive.
+For that the domain needs a channel for the agent, and the guest the package
 qemu\-guest\-agent:
 .PP
 .nf

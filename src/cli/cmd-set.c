@@ -34,7 +34,8 @@ show_value(const qm_config *config, const char *name)
     static const char *const units[] = {[QM_UNIT_NONE] = "",
                                         [QM_UNIT_MS] = "ms",
                                         [QM_UNIT_SECONDS] = "s",
-                                        [QM_UNIT_PERCENT] = "%"};
+                                        [QM_UNIT_PERCENT] = "%",
+                                        [QM_UNIT_MIB_PER_S] = "MiB/s"};
     const char *value = qm__config_value(config, name);
 
     return value != NULL

@@ -266,6 +266,21 @@ static const qm_parameter parameters[] = {
                  "sends the memory. With 0, quickmig uses one. With more than "
                  "one, QEMU can crash on the source if the migration fails.",
      NUMBER(migration_channels)},
+    {.name = "migration_speed",
+     .default_value = "0",
+     .min = 0,
+     .max = 1000000,
+     .reloadable = true,
+     .unit = QM_UNIT_MIB_PER_S,
+     .since = QM_RELEASE_LENIENT,
+     .shortdesc = "bandwidth limit of a migration in MiB/s",
+     .longdesc =
+         "Limits how fast a migration copies the memory while the guest runs, "
+         "through the vault or directly. 0: no limit. ocf:quickmig:Node has "
+         "the same parameter for all of a node's migrations together. Stops "
+         "and paused guests are not limited. The limit is raised or lifted if "
+         "the migration would otherwise time out or miss downtime_limit.",
+     NUMBER(migration_speed)},
     {.name = "compress",
      .default_value = "auto",
      .choices = "auto none lz4",
@@ -414,10 +429,11 @@ static const qm_parameter parameters[] = {
      .reloadable = true,
      .since = QM_RELEASE_0_2,
      .safest = "report",
-     .shortdesc = "health checks through the guest agent",
+     .shortdesc = "health checks of the guest",
      .longdesc =
          "report: the monitor pings the QEMU guest agent and runs "
-         "health_command about every 20 seconds, and \"quickmig status\" shows "
+         "health_command and monitor_scripts about every 20 seconds, and "
+         "\"quickmig status\" shows "
          "the result. restart: in addition, restart a guest that fails "
          "health_misses checks in a row, unless its agent has not answered "
          "since it booted. off: the health is unknown, unless the resource has "
@@ -447,7 +463,8 @@ static const qm_parameter parameters[] = {
      .shortdesc = "timeout of one health check in seconds",
      .longdesc =
          "How many seconds the guest has to pass a health check, including "
-         "health_command. The monitor operation's timeout must be at least 10 "
+         "health_command and monitor_scripts. The monitor operation's timeout "
+         "must be at least 10 "
          "seconds longer.",
      NUMBER(health_timeout_s)},
     {.name = "health_grace",
@@ -476,6 +493,22 @@ static const qm_parameter parameters[] = {
          "exits with status 0 within health_timeout. A program that takes "
          "longer is not killed, so it should limit its own run time.",
      TEXT(health_command)},
+    {.name = "monitor_scripts",
+     .reloadable = true,
+     .check = qm__param_check_paths,
+     .since = QM_RELEASE_LENIENT,
+     .if_invalid = "they are not run",
+     .shortdesc = "health check programs to run on the host",
+     .longdesc =
+         "Space-separated absolute paths of programs on the VM's node. Each "
+         "health check (see health_check) runs them as root, with DOMAIN_NAME "
+         "and OCF_RESOURCE_INSTANCE set, and succeeds if all exit with status "
+         "0 within health_timeout. The guest agent is then needed only for "
+         "health_command. A program is not run if it is on a shared file "
+         "system, or if anyone but root can change it or a directory above "
+         "it. That, a missing program and exit status 126 or 127 are logged, "
+         "and do not count against the guest.",
+     TEXT(monitor_scripts)},
 };
 
 const qm_parameter *

@@ -13,7 +13,8 @@ typedef enum {
     QM_UNIT_NONE,
     QM_UNIT_MS,
     QM_UNIT_SECONDS,
-    QM_UNIT_PERCENT
+    QM_UNIT_PERCENT,
+    QM_UNIT_MIB_PER_S
 } qm_unit;
 
 /* The releases that differ in the parameters they accept. */

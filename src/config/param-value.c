@@ -14,6 +14,17 @@
 
 /* --- values -------------------------------------------------------------- */
 
+static bool
+parse_speed(const char *text, int64_t *ret_mib)
+{
+    uint64_t bytes;
+
+    if (!qm__parse_rate(text, &bytes))
+        return false;
+    *ret_mib = (int64_t) (bytes >> 20);
+    return *ret_mib > 0;
+}
+
 /* A time is rounded up, because 0 may mean "no limit". */
 static bool
 parse_number(const char *text, qm_unit unit, int64_t *ret)
@@ -24,7 +35,9 @@ parse_number(const char *text, qm_unit unit, int64_t *ret)
     if (unit == QM_UNIT_PERCENT && g_str_has_suffix(digits, "%"))
         digits[strlen(digits) - 1] = '\0';
     if (unit != QM_UNIT_MS && unit != QM_UNIT_SECONDS)
-        return qm__parse_number(digits, 0, G_MAXUINT, ret);
+        return qm__parse_number(digits, 0, G_MAXUINT, ret) ||
+               (unit == QM_UNIT_MIB_PER_S && strpbrk(text, "KMGkmg") != NULL &&
+                parse_speed(text, ret));
     if (!qm__parse_time(text, step, &us))
         return false;
     *ret = us / step + (us % step != 0);
@@ -66,7 +79,8 @@ describe_values(const qm_parameter *p)
         [QM_UNIT_NONE] = "",
         [QM_UNIT_MS] = " (milliseconds, or with a unit: 2s)",
         [QM_UNIT_SECONDS] = " (seconds, or with a unit: 2min)",
-        [QM_UNIT_PERCENT] = " (percent)"};
+        [QM_UNIT_PERCENT] = " (percent)",
+        [QM_UNIT_MIB_PER_S] = " (MiB/s, or with a unit: 1G)"};
 
     if (p->kind == QM_PARAM_NUMBER)
         return g_strdup_printf("a number from %u to %u%s", p->min, p->max,
@@ -160,6 +174,16 @@ qm__param_check_command(const char *value, GError **error)
     return qm__fail(
         error, QM_ERROR_INVALID,
         "expected a program and its arguments, with matching quotes");
+}
+
+bool
+qm__param_check_paths(const char *value, GError **error)
+{
+    if (g_utf8_validate(value, -1, NULL) &&
+        g_regex_match_simple("^\\s*/\\S+(\\s+/\\S+)*\\s*$", value, 0, 0))
+        return true;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "expected absolute paths of programs, without arguments");
 }
 
 bool

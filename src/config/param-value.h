@@ -23,6 +23,7 @@ qm__parameter_suits(const char *name, const char *value, qm_release release);
 bool qm__param_check_vault(const char *value, GError **error);
 bool qm__param_check_uuid(const char *value, GError **error);
 bool qm__param_check_command(const char *value, GError **error);
+bool qm__param_check_paths(const char *value, GError **error);
 bool qm__param_check_netmap(const char *value, GError **error);
 char *qm__param_salvage_netmap(const char *value);
 

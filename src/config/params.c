@@ -331,6 +331,26 @@ qm__params_need_image(const qm_params *p)
            qm__params_transport(p)->uses_image;
 }
 
+/* libvirt counts in whole MiB/s. */
+uint64_t
+qm__params_speed(const qm_params *p, const char *node_speed, unsigned count)
+{
+    g_autoptr(qm_config) node =
+        qm__config_with(NULL, "migration_speed", node_speed);
+    unsigned all = node->params.migration_speed;
+    uint64_t mib = all != 0 ? MAX(all / count, 1) : 0;
+
+    if (mib == 0 || (p->migration_speed != 0 && p->migration_speed < mib))
+        mib = p->migration_speed;
+    return mib << 20;
+}
+
+bool
+qm__params_ping_agent(const qm_params *p)
+{
+    return p->monitor_scripts == NULL || p->health_command != NULL;
+}
+
 bool
 qm__mode_parse(const char *text, qm_mode *ret)
 {

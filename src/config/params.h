@@ -8,6 +8,7 @@
  * Parsing never fails: an invalid value is replaced, and listed as a problem.
  */
 #include <stdbool.h>
+#include <stdint.h>
 #include <quickmig/error.h>
 #include "codec.h"
 
@@ -57,6 +58,7 @@ typedef struct {
     const char *migration_address; /* NULL: libvirt chooses */
     bool migration_tls;
     unsigned migration_channels; /* 0: one */
+    unsigned migration_speed;    /* MiB/s; 0: no limit */
     const char *image_secret;    /* UUID of a libvirt secret; NULL: none */
     const char *network_map;     /* see netmap.h; NULL: none */
     bool protect_networks;
@@ -65,7 +67,8 @@ typedef struct {
     unsigned health_misses;
     unsigned health_timeout_s;
     unsigned health_grace_s;
-    const char *health_command; /* NULL: none */
+    const char *health_command;  /* NULL: none */
+    const char *monitor_scripts; /* likewise */
 } qm_params;
 
 /* What plans and reports need to know of a transport. */
@@ -83,6 +86,12 @@ const qm_transport_kind *qm__params_transport(const qm_params *p);
 bool qm__params_need_uri(const qm_params *p);
 /* Do stops or migrations write the guest's memory to the vault? */
 bool qm__params_need_image(const qm_params *p);
+/* The bandwidth limit of one of a node's @count migrations, bytes/s; 0: none.
+ * @node_speed: migration_speed of ocf:quickmig:Node; may be NULL. */
+uint64_t
+qm__params_speed(const qm_params *p, const char *node_speed, unsigned count);
+/* Does a health check ping the guest agent? */
+bool qm__params_ping_agent(const qm_params *p);
 /* Parses a value of the parameter "mode".  False: NULL, or no such mode. */
 bool qm__mode_parse(const char *text, qm_mode *ret);
 

@@ -71,6 +71,24 @@ test_defaults(void **state)
     assert_null(p.health_command);
 }
 
+static void
+test_migration_speed(void **state)
+{
+    qm_params p;
+
+    CHECK_OK(read_params(&p, &err, VAULT, NULL));
+    assert_int_equal(qm__params_speed(&p, NULL, 2), 0);
+    assert_int_equal(qm__params_speed(&p, "typo", 2), 0);
+    assert_int_equal(qm__params_speed(&p, "3", 4), 1 << 20);
+    CHECK_OK(read_params(&p, &err, VAULT, "OCF_RESKEY_migration_speed=0.5GiB/s",
+                         NULL));
+    assert_int_equal(qm__params_speed(&p, NULL, 2), 512 << 20);
+    assert_int_equal(qm__params_speed(&p, "800", 1), 512 << 20);
+    assert_int_equal(qm__params_speed(&p, "800", 2), 400 << 20);
+    check_refused("OCF_RESKEY_migration_speed=100K", "migration_speed");
+    check_refused("OCF_RESKEY_migration_speed=100Mb/s", "migration_speed");
+}
+
 #define SECRET "5ca1ab1e-0000-4000-8000-00000000beef"
 
 /* Malformed, it must never count as "none": also not for a stop. */
@@ -393,6 +411,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_defaults),
+        cmocka_unit_test(test_migration_speed),
         cmocka_unit_test(test_image_secret),
         cmocka_unit_test(test_all_given),
         cmocka_unit_test(test_pacemakers_own_are_ignored),
