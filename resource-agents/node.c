@@ -19,9 +19,11 @@
 #include "agent.h"
 #include "base/log.h"
 #include "base/daemon.h"
+#include "base/key-file.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
+#include "config/param-value.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/stop-all.h"
 
@@ -85,6 +87,14 @@ static const char metadata[] =
     "      </longdesc>\n"
     "      <shortdesc lang=\"en\">Time between rehearsals</shortdesc>\n"
     "      <content type=\"string\" default=\"24h\"/>\n"
+    "    </parameter>\n"
+    "    <parameter name=\"migration_speed\" required=\"0\">\n"
+    "      <longdesc lang=\"en\">\n"
+    "The bandwidth in MiB/s that all migrations from one node share equally. "
+    "0: no limit. See the VM's parameter of the same name.\n"
+    "      </longdesc>\n"
+    "      <shortdesc lang=\"en\">Bandwidth limit of a node</shortdesc>\n"
+    "      <content type=\"string\" default=\"0\"/>\n"
     "    </parameter>\n"
     "  </parameters>\n"
     "  <actions>\n"
@@ -151,6 +161,37 @@ monitor_or_probe(void)
     return code;
 }
 
+/* NULL: not set, or invalid. */
+static char *
+migration_speed(GError **error)
+{
+    g_autoptr(qm_config) config = qm__config_new(environ, QM_RESKEY);
+    const char *given = qm__config_given(config, "migration_speed");
+    char *plain = NULL;
+
+    if (given != NULL && given[0] != '\0')
+        (void) qm__parameter_parse(qm__parameter_find("migration_speed"), given,
+                                   &plain, error);
+    return plain;
+}
+
+/* The file outlasts a stop, because VMs may still be leaving the node then. */
+static void
+store_speed(void)
+{
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_NODE_SPEED_FILE, NULL);
+    g_autoptr(GError) why = NULL;
+    g_autofree char *speed = migration_speed(&why);
+
+    if (speed == NULL)
+        (void) unlink(path); /* it need not exist */
+    else if (qm__runtime_prepare(NULL, &why))
+        (void) qm__store_text(path, speed, &why);
+    if (why != NULL)
+        qm__warning("migrations have no bandwidth limit: %s", why->message);
+}
+
 static int
 start(void)
 {
@@ -160,6 +201,7 @@ start(void)
     g_autoptr(GError) error = NULL;
     int code = monitor();
 
+    store_speed();
     if (code != OCF_NOT_RUNNING)
         return code;
     if (!qm__spawn(argv, until, &code, NULL, &err, &error))
@@ -244,7 +286,13 @@ validate(void)
     const char *metrics = g_getenv("OCF_RESKEY_metrics");
     g_autofree char *dir = metrics != NULL ? g_path_get_dirname(metrics) : NULL;
     const char *interval = g_getenv("OCF_RESKEY_verify_interval");
+    g_autoptr(GError) why = NULL;
 
+    g_free(migration_speed(&why));
+    if (why != NULL) {
+        (void) fprintf(stderr, "ocf-exit-reason:%s\n", why->message);
+        return OCF_ERR_CONFIGURED;
+    }
     if (interval != NULL && interval[0] != '\0' && qm__cib_time(interval) < 0) {
         (void) fprintf(stderr,
                        "ocf-exit-reason:parameter verify_interval=\"%s\": "

@@ -133,3 +133,13 @@ qm__departure_latest(void)
 {
     return qm__departure_time(ANY_NODE);
 }
+
+char *
+qm__node_speed(void)
+{
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_NODE_SPEED_FILE, NULL);
+    char *text;
+
+    return g_file_get_contents(path, &text, NULL, NULL) ? text : NULL;
+}

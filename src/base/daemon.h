@@ -13,6 +13,8 @@
 #define QM_DAEMON_LOCK   "node.lock"
 #define QM_REPORTER_LOCK "reporter.lock" /* likewise; see node/reporter */
 
+#define QM_NODE_SPEED_FILE "migration-speed" /* see qm__node_speed() */
+
 bool qm__daemon_runs(void);
 bool qm__reporter_runs(void);
 /* The reporter's environment; without one, that of a systemd service.  The
@@ -36,5 +38,8 @@ void qm__departure_note(const char *node, int64_t time_us);
 int64_t qm__departure_time(const char *node);
 /* Of any node. */
 int64_t qm__departure_latest(void);
+/* migration_speed, as the Node agent has stored it here; NULL: none.  The
+ * caller frees. */
+char *qm__node_speed(void);
 
 #endif

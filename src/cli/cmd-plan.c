@@ -101,6 +101,8 @@ print_rehearsal(const qm_move_plan *p, GString *out)
 static const char *
 origin(const qm_forecast *f)
 {
+    if (f->limited)
+        return "migration_speed; faster if the timeout requires it";
     switch (f->from) {
     case QM_FROM_NODES:
         return "the rate of the last images on both nodes";

@@ -96,6 +96,11 @@ struct qm_engine {
     bool background; /* this start goes on after Pacemaker's action */
     char *firmware_doubt; /* for the history of a boot; see firmware.h */
     qm_copy copy;
+    struct {
+        int64_t until;  /* it is lifted then; 0: this copy has had none */
+        int64_t next;   /* when it is computed again */
+        uint64_t least; /* bytes/s that the timeout needs */
+    } limit;            /* of the bandwidth; see migrate/speed-limit.h */
     const qm_transport *transport; /* of a migration; NULL: the vault */
     qm_link *link;                 /* of a direct migration; NULL: none */
     bool restored;                 /* the guest goes on from a saved state */

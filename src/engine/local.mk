@@ -140,6 +140,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/refusal.c \
 	src/engine/migrate/refusal.h \
 	src/engine/migrate/save.c \
+	src/engine/migrate/speed-limit.c \
+	src/engine/migrate/speed-limit.h \
 	src/engine/migrate/transport-table.c \
 	src/engine/migrate/transport.c \
 	src/engine/migrate/transport.h \

@@ -153,6 +153,7 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
     g_autoptr(GArray) entries = NULL;
     survey_past past;
     qm_history saving = {0};
+    bool limited = false; /* the last save, by migration_speed */
     uint64_t newest = 0;
     int64_t boot = boot_time();
 
@@ -166,12 +167,15 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
 
         if (h->to == QM_STATE_SAVING)
             saving = *h;
+        if (h->to == QM_STATE_SAVED)
+            limited = h->bytes > 0 && h->duration_us == 0;
         if (h->sequence > past.sequence && h->node_id == node_id) {
             qm_history counted = as_counted(h);
 
             if (!qm__history_is_migration(&saving, h))
                 counted.pause_us = 0;
-            note_rate(&past, &counted);
+            if (!limited)
+                note_rate(&past, &counted);
             if (h->time_us >= boot &&
                 !is_remark(h, i > 0 ? h[-1].generation : past.generation))
                 count(&past, &counted);

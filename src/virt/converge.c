@@ -24,6 +24,12 @@
 /* Bytes/s.  A faster link empties its buffers within a few ms. */
 #define SLOW_LINK (UINT64_C(200) << 20)
 
+uint64_t
+qm__speed_min(uint64_t a, uint64_t b)
+{
+    return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
 /* What may have to be written if the guest is suspended now: the rest of this
  * pass, and what was written since it began, which QEMU will only find out at
  * its end.  The guest may write faster than in the pass before, and does so
@@ -124,7 +130,8 @@ can_throttle(const qm_converge *c)
 static qm_throttle_load
 load_of(const qm_converge *c, const qm_converge_sample *s)
 {
-    uint64_t bandwidth = c->bandwidth != 0 ? c->bandwidth : s->rate;
+    uint64_t bandwidth = qm__speed_min(
+        c->bandwidth != 0 ? c->bandwidth : s->rate, c->limits.max_speed);
     double time = (double) MAX(c->limits.until - s->now, 0) / QM_S;
 
     return (qm_throttle_load){
@@ -245,6 +252,13 @@ judge_pass(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
                      ret_why);
     if (can_throttle(c) || ++c->in_vain < VAIN_MAX)
         return QM_CONVERGE_WAIT;
+    if (c->limits.max_speed != 0) {
+        c->limits.max_speed = 0;
+        c->unlimited = true;
+        c->in_vain = 0;
+        *ret_why = "it does not converge within the bandwidth limit";
+        return QM_CONVERGE_HURRY;
+    }
     *ret_why = "it does not converge within downtime_limit";
     return QM_CONVERGE_SUSPEND;
 }

@@ -26,6 +26,7 @@ typedef struct {
     unsigned max_throttle;      /* percent of its CPU time; 0: no throttling */
     bool never_suspend;         /* give up instead */
     unsigned first_ms;          /* 0: QM_CONVERGE_FIRST_MS */
+    uint64_t max_speed;         /* bandwidth limit, bytes/s; 0: none */
 } qm_converge_limits;
 
 /* The pause that QEMU is allowed at first, in ms. */
@@ -57,6 +58,7 @@ typedef struct {
     unsigned in_vain;     /* iterations at the limit that did not help */
     bool never_slow;      /* it was in vain */
     uint64_t speed;       /* bytes/s it is limited to, by you; 0: not */
+    bool unlimited;       /* max_speed is lifted for good */
     uint64_t sent;        /* when the judged pass began */
     int64_t window_began; /* of the bandwidth's measurement */
     uint64_t window_sent;
@@ -90,6 +92,9 @@ qm__converge_sampled(qm_converge *c, const qm_converge_sample *s,
  * bytes/s; 0: not yet, or not at all, since the guest writes. */
 uint64_t
 qm__converge_slow(uint64_t rate, uint64_t remaining, uint64_t dirty_rate);
+
+/* The lower of two speeds, where 0 is no limit. */
+uint64_t qm__speed_min(uint64_t a, uint64_t b);
 
 /* How long the guest would be paused if it were now, ms. */
 uint32_t qm__converge_pause(const qm_converge_sample *s);

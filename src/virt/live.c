@@ -25,6 +25,7 @@ struct qm_live {
     GThread *thread;
     qm_converge converge;  /* the thread's */
     sampling sampling;     /* the same */
+    uint64_t applied;      /* the same: the max_speed that QEMU has */
     GMutex mutex;          /* for what follows */
     qm_throttle *throttle; /* NULL: not needed yet.  The thread sets it */
     GCond changed;
@@ -32,6 +33,7 @@ struct qm_live {
     bool held;     /* it only looks */
     bool asked;    /* for a suspend */
     uint64_t slow; /* asked for: this speed, bytes/s; 0: not */
+    uint64_t max_speed;
     uint64_t room;
     int64_t quiet_until; /* QEMU is not queried before */
     qm_live_view view;
@@ -61,15 +63,18 @@ allow(qm_live *live, const char *why)
 static void
 limit_speed(qm_live *live, const char *why)
 {
-    uint64_t speed = live->converge.speed;
+    const qm_converge *c = &live->converge;
+    uint64_t speed = qm__speed_min(c->speed, c->limits.max_speed);
     g_autofree char *what =
-        speed == 0 ? g_strdup("at full speed again")
-                   : g_strdup_printf("the last part at %" PRIu64 " MiB/s",
-                                     speed >> 20);
+        speed == 0
+            ? g_strdup("at full speed again")
+            : g_strdup_printf("%s at %" PRIu64 " MiB/s",
+                              c->speed != 0 ? "the last part" : "copying",
+                              speed >> 20);
     g_autoptr(GError) error = NULL;
 
-    (void) qm__vm_set_speed(live->vm, speed, qm__deadline_in(CALL_LIMIT),
-                            &error);
+    if (qm__vm_set_speed(live->vm, speed, qm__deadline_in(CALL_LIMIT), &error))
+        live->applied = c->limits.max_speed;
     tell(live, what, error == NULL ? why : error->message);
 }
 
@@ -183,8 +188,9 @@ suspend(qm_live *live, const char *why)
     g_autoptr(GError) error = NULL;
     int64_t before;
 
-    if (live->converge.speed != 0) {
-        live->converge.speed = 0;
+    live->converge.unlimited = true;
+    if (live->converge.speed != 0 || live->applied != 0) {
+        live->converge.speed = live->converge.limits.max_speed = 0;
         limit_speed(live, why);
     }
     if (live->throttle != NULL)
@@ -265,7 +271,11 @@ look(qm_live *live)
     over = live->view.suspended_at != 0 || live->view.given_up != NULL ||
            live->end;
     held = live->held;
+    live->converge.limits.max_speed =
+        live->converge.unlimited ? 0 : live->max_speed;
     g_mutex_unlock(&live->mutex);
+    if (p.total != 0 && live->applied != live->converge.limits.max_speed)
+        limit_speed(live, "the bandwidth limit has changed");
     /* Before the first pages are out nothing can be said. */
     if (over || p.total == 0)
         return;
@@ -350,6 +360,7 @@ qm__live_start(const char *uri, const uint8_t *uuid,
     live = g_new0(qm_live, 1);
     live->vm = vm;
     live->converge.limits = *limits;
+    live->applied = live->max_speed = limits->max_speed;
     live->held = held;
     live->room = UINT64_MAX;
     g_mutex_init(&live->mutex);
@@ -411,6 +422,14 @@ qm__live_slow_down(qm_live *live, uint64_t speed)
     live->slow = speed;
     live->view.slow = true;
     g_cond_signal(&live->changed);
+    g_mutex_unlock(&live->mutex);
+}
+
+void
+qm__live_limit(qm_live *live, uint64_t max_speed)
+{
+    g_mutex_lock(&live->mutex);
+    live->max_speed = max_speed;
     g_mutex_unlock(&live->mutex);
 }
 

@@ -44,6 +44,8 @@ void qm__live_suspend(qm_live *live);
 /* Copies at @speed, bytes/s, until much is left again: what is in pipes and
  * helpers when QEMU pauses the guest prolongs the pause. */
 void qm__live_slow_down(qm_live *live, uint64_t speed);
+/* Changes max_speed of the limits. */
+void qm__live_limit(qm_live *live, uint64_t max_speed);
 /* No queries @until then: they would delay libvirt's own in the switchover. */
 void qm__live_quiet(qm_live *live, int64_t until);
 /* The copy is over: lifts the throttle; nothing is asked, and nobody suspended,

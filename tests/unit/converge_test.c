@@ -90,6 +90,51 @@ test_never_converging_is_suspended(void **state)
     assert_non_null(strstr(why, "downtime_limit"));
 }
 
+static qm_converge_verdict
+pass_until_verdict(qm_converge *c, unsigned *pass)
+{
+    qm_converge_verdict v;
+    const char *why;
+
+    do {
+        qm_converge_sample s = sample(++*pass, 500);
+
+        v = qm__converge(c, &s, &why);
+        assert_true(*pass < 50);
+    } while (v == QM_CONVERGE_WAIT || v == QM_CONVERGE_ALLOW);
+    return v;
+}
+
+static void
+test_limit_is_lifted_before_a_suspend(void **state)
+{
+    qm_converge c = fresh(300);
+    unsigned pass = 0;
+
+    c.limits.max_speed = 100 * MIB;
+    assert_int_equal(pass_until_verdict(&c, &pass), QM_CONVERGE_HURRY);
+    assert_true(c.unlimited && c.limits.max_speed == 0);
+    assert_int_equal(pass_until_verdict(&c, &pass), QM_CONVERGE_SUSPEND);
+}
+
+/* Its share has shrunk since the bandwidth was measured. */
+static void
+test_throttle_goes_by_the_limit(void **state)
+{
+    qm_converge c = fresh(300);
+    qm_converge_sample s = sample(1, 1000);
+    const char *why;
+
+    c.limits.max_throttle = 99;
+    c.bandwidth = 100 * MIB;
+    (void) qm__converge(&c, &s, &why);
+    c.limits.max_speed = 8 * MIB;
+    s = sample(2, 900);
+    s.sent = 1000 * MIB;
+    assert_int_equal(qm__converge(&c, &s, &why), QM_CONVERGE_THROTTLE);
+    assert_int_equal(c.goal, 2 * MIB);
+}
+
 static void
 test_vault_full(void **state)
 {
@@ -327,6 +372,8 @@ main(void)
         cmocka_unit_test(test_begins_with_a_short_pause),
         cmocka_unit_test(test_converging_is_left_alone),
         cmocka_unit_test(test_never_converging_is_suspended),
+        cmocka_unit_test(test_limit_is_lifted_before_a_suspend),
+        cmocka_unit_test(test_throttle_goes_by_the_limit),
         cmocka_unit_test(test_vault_full),
         cmocka_unit_test(test_time_is_over),
         cmocka_unit_test(test_copied_once),

@@ -119,6 +119,19 @@ copier(uint8_t number)
     return pid;
 }
 
+/* Only a waiter that is urgent lifts the bandwidth limits. */
+static void
+check_sharers(const qm_turn *turn)
+{
+    const qm_wish patient = {.deadline = INT64_MAX, .urgent_at = INT64_MAX};
+    g_autoptr(qm_turn) waiter = ask(QM_TURNS + 1, QM_TURN_WAIT);
+    qm_turn_verdict verdict;
+
+    assert_int_equal(qm__turn_sharers(turn), 0);
+    CHECK_OK(qm__turn_look(waiter, &patient, &verdict, &err));
+    assert_int_equal(qm__turn_sharers(turn), 1 + QM_TURNS);
+}
+
 static void
 the_dead_have_no_turn(void **state)
 {
@@ -133,6 +146,7 @@ the_dead_have_no_turn(void **state)
     for (uint8_t i = 0; i < QM_TURNS; i++)
         pids[i] = copier(i);
     turn = ask(QM_TURNS, QM_TURN_WAIT);
+    check_sharers(turn);
     for (int i = 0; i < QM_TURNS; i++) {
         assert_int_equal(kill(pids[i], SIGKILL), 0);
         assert_int_equal(waitpid(pids[i], NULL, 0), pids[i]);

@@ -14,6 +14,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/migrate/refusal.h"
+#include "engine/migrate/speed-limit.h"
 #include "engine/state/worker.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "engine/action/reclaim.h"
@@ -389,6 +390,7 @@ bool
 qm__engine_migrate_to(qm_engine *e, const char *target, GError **error)
 {
     e->give_way = e->scheduled ? qm__migration_give_way : NULL;
+    qm__speed_limit_shorten(e);
     /* A worker that has copied most of it already comes to the end now; one
      * for another target is in the way. */
     if (qm__worker_go(qm__engine_uuid(e), target, e->params.image_secret))

@@ -65,8 +65,9 @@ bool
 qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline, bool move,
                      GError **error)
 {
-    qm_wish wish = {.deadline = deadline};
     int64_t began = qm__now();
+    qm_wish wish = {.deadline = deadline,
+                    .urgent_at = move ? began + (deadline - began) / 4 : 0};
     g_autoptr(GError) why = NULL;
     qm_turn_verdict verdict;
 

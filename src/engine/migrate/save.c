@@ -193,13 +193,16 @@ save_failed(qm_engine *e, const qm_node *target, const qm_record *begun,
     return true;
 }
 
+/* A limited copy records no duration.  Every release would take its rate for
+ * the storage's, and shut the guest down at a stop instead of saving it. */
 static bool
 commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
 {
     g_autofree char *cause = qm__transport_cause(e, "state saved");
+    int64_t took = qm__now() - began;
     qm_figures figures = {.cause = cause,
                           .bytes = length,
-                          .duration_us = qm__now() - began,
+                          .duration_us = e->limit.until != 0 ? 0 : took,
                           .pause_us = qm__now() - e->paused_at};
 
     if (!qm__engine_transition(e, QM_EVENT_COMMIT, &figures,
@@ -215,8 +218,7 @@ commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
     QM_CRASH_POINT("committed");
     qm__engine_report(e, "saved",
                       "%" PRIu64 " bytes in %" PRIi64 " ms, %.0f MB/s", length,
-                      figures.duration_us / QM_MS,
-                      (double) length / (double) MAX(figures.duration_us, 1));
+                      took / QM_MS, (double) length / (double) MAX(took, 1));
     return true;
 }
 

@@ -7,6 +7,7 @@
 #include "config.h"
 #include "base/cause.h"
 #include "base/fail.h"
+#include "speed-limit.h"
 #include "transport.h"
 #include "virt/vm-bound.h"
 
@@ -105,11 +106,20 @@ qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error)
                                qm__engine_call(e, deadline), error);
 }
 
+/* libvirt resets the speed for each save, but keeps that of a direct migration
+ * that has failed. */
 bool
-qm__transport_steer(qm_engine *e, bool held, int64_t deadline, GError **error)
+qm__transport_steer(qm_engine *e, bool held, uint64_t slow, int64_t deadline,
+                    GError **error)
 {
     qm_converge_limits limits = limits_of(e, deadline);
+    uint64_t speed;
 
+    limits.max_speed = qm__speed_limit_begin(e, limits.until);
+    speed = qm__speed_min(slow, limits.max_speed);
+    if ((speed != 0 || e->link != NULL) &&
+        !qm__vm_set_speed(e->vm, speed, qm__engine_call(e, deadline), error))
+        return false;
     return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
                           held, qm__engine_call(e, deadline), &e->live, error);
 }
@@ -121,6 +131,7 @@ qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
     qm_job *job = e->hints != NULL ? qm__hints_job(e->hints) : NULL;
     qm_live_view view;
 
+    qm__speed_limit_update(e);
     qm__live_look(e->live, &view);
     if (view.changes != *changes)
         qm__engine_report(e, "live", "%s", view.text);
@@ -144,12 +155,13 @@ qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
 char *
 qm__transport_cause(const qm_engine *e, const char *text)
 {
+    const char *limited = e->limit.until != 0 ? "; bandwidth limited" : "";
     qm_live_view view = {0};
 
     if (e->live != NULL)
         qm__live_look(e->live, &view);
     return view.throttle > 0
-               ? g_strdup_printf("%s%s%u %%", text, QM_CAUSE_THROTTLED,
-                                 view.throttle)
-               : g_strdup(text);
+               ? g_strdup_printf("%s%s%s%u %%", text, limited,
+                                 QM_CAUSE_THROTTLED, view.throttle)
+               : g_strconcat(text, limited, NULL);
 }

@@ -56,15 +56,16 @@ bool qm__transport_not_ready(qm_engine *e, const char *what, GError **error);
 const qm_job *qm__transport_follower(const qm_engine *e, int64_t *ret_age);
 /* Before libvirt's job begins, if the guest is to run meanwhile. */
 bool qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error);
-/* Once that job has begun: starts e->live, perhaps @held. */
-bool
-qm__transport_steer(qm_engine *e, bool held, int64_t deadline, GError **error);
+/* Once that job has begun: sets its speed, and starts e->live, perhaps @held.
+ * @slow: bytes/s, if it is to begin slowly; else 0. */
+bool qm__transport_steer(qm_engine *e, bool held, uint64_t slow,
+                         int64_t deadline, GError **error);
 /* Logs what e->live has done since *@changes, and updates the hints. CANCELLED:
  * it cannot meet downtime_limit, and must not pause the guest. */
 bool qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
                         GError **error);
-/* @text for the history, with the throttle if there was one; the caller frees.
- */
+/* @text for the history, with the bandwidth limit and the throttle if there
+ * were any; the caller frees. */
 char *qm__transport_cause(const qm_engine *e, const char *text);
 
 /* --- direct/direct-source.c ----------------------------------------------- */

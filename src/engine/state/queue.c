@@ -65,8 +65,9 @@ read_wish(const uint8_t *uuid, qm_wish *ret)
     int going = 1;
 
     *ret = (qm_wish){.going = true};
-    if (text != NULL && sscanf(text, "%d %" SCNi64 " %" SCNi64, &going,
-                               &ret->deadline, &ret->need) == 3)
+    if (text != NULL &&
+        sscanf(text, "%d %" SCNi64 " %" SCNi64 " %" SCNi64, &going,
+               &ret->deadline, &ret->need, &ret->urgent_at) >= 3)
         ret->going = going != 0;
 }
 
@@ -74,8 +75,8 @@ static bool
 write_wish(const uint8_t *uuid, const qm_wish *wish, GError **error)
 {
     g_autofree char *text =
-        g_strdup_printf("%d %" PRIi64 " %" PRIi64 "\n", wish->going,
-                        wish->deadline, wish->need);
+        g_strdup_printf("%d %" PRIi64 " %" PRIi64 " %" PRIi64 "\n", wish->going,
+                        wish->deadline, wish->need, wish->urgent_at);
 
     return qm__note_write(uuid, NOTE, text, error);
 }
@@ -109,7 +110,7 @@ qm__turn_ask(const uint8_t *uuid, qm_turn **ret, GError **error)
     g_autoptr(qm_turn) turn = g_new0(qm_turn, 1);
     g_autofree char *path = NULL;
     char text[UUID_STR_LEN];
-    static const qm_wish last = {.deadline = INT64_MAX};
+    static const qm_wish last = {.deadline = INT64_MAX, .urgent_at = INT64_MAX};
 
     memcpy(turn->uuid, uuid, QM_UUID_LEN);
     uuid_unparse_lower(uuid, text);
@@ -137,6 +138,20 @@ qm__turn_look(qm_turn *turn, const qm_wish *wish, qm_turn_verdict *ret_verdict,
     *ret_verdict = qm__turn_judge(&mine, others, qm__now());
     mine.going = *ret_verdict == QM_TURN_GO;
     return write_wish(turn->uuid, &mine, error);
+}
+
+unsigned
+qm__turn_sharers(const qm_turn *turn)
+{
+    g_autoptr(GArray) others = read_others(turn);
+    unsigned count = 1;
+
+    QM_EACH_ITEM (const qm_wish, o, others) {
+        if (!o->going && qm__passed(o->urgent_at))
+            return 0;
+        count += o->going;
+    }
+    return count;
 }
 
 void

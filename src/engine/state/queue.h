@@ -22,6 +22,7 @@ typedef struct {
     int64_t deadline; /* monotonic µs: a copy that ends later is in vain */
     int64_t need;     /* µs that it takes; 0: not known */
     bool going;
+    int64_t urgent_at; /* if it still waits then, bandwidth limits are lifted */
 } qm_wish;
 
 typedef enum {
@@ -41,6 +42,9 @@ bool qm__turn_ask(const uint8_t *uuid, qm_turn **ret, GError **error);
 /* Is it its turn?  GO: until it is ended. */
 bool qm__turn_look(qm_turn *turn, const qm_wish *wish,
                    qm_turn_verdict *ret_verdict, GError **error);
+/* How many copies run on this node, with this one.  0: another one urgently
+ * waits for them. */
+unsigned qm__turn_sharers(const qm_turn *turn);
 void qm__turn_end(qm_turn *turn);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_turn, qm__turn_end)
 

@@ -6,7 +6,9 @@
  */
 #include "config.h"
 #include "resource-defaults.h"
+#include "base/daemon.h"
 #include "base/timeouts.h"
+#include "engine/state/queue.h"
 #include "domain/needs.h"
 #include "pacemaker/cib.h"
 #include "rating/facts.h"
@@ -58,6 +60,22 @@ qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault)
         return qm__move_time(ctx->move_timeout, 0, 0);
     return qm__move_time(ctx->move_timeout, needs->memory,
                          qm__vault_rate(vault));
+}
+
+/* Other nodes are taken to have this one's limit. */
+uint64_t
+qm__lowest_speed(const qm_params *params)
+{
+    g_autofree char *node = qm__node_speed();
+
+    return qm__params_speed(params, node, QM_TURNS);
+}
+
+/* A live migration keeps to its limit for at least a third of its time. */
+unsigned
+qm__limited_time(uint64_t memory, uint64_t speed)
+{
+    return speed > 0 ? (unsigned) MIN(3 * (memory / speed), QM_TIMEOUT_MAX) : 0;
 }
 
 uint64_t

@@ -121,6 +121,18 @@ check(qm_mover *v, const char *node, GError **error)
     return true;
 }
 
+/* The time that its bandwidth limit adds, seconds. */
+static unsigned
+extra_time(const qm_mover *v)
+{
+    uint64_t speed = qm__lowest_speed(qm__vm_params(v->target));
+
+    if (speed == 0 || v->ctx->move_timeout > 0)
+        return 0;
+    return qm__limited_time(qm__configured_memory(v->ctx, v->target->resource),
+                            speed);
+}
+
 static bool
 identify(qm_mover *v, GError **error)
 {
@@ -131,7 +143,8 @@ identify(qm_mover *v, GError **error)
     if (!qm__vm_ref_open(v->ctx, v->target, 0, &vault, error) ||
         !qm__source_note_read(vault, &note, error))
         return false;
-    v->deadline = v->began + qm__vault_move_time(v->ctx, vault) * QM_S;
+    v->deadline = v->began + qm__vault_move_time(v->ctx, vault) * QM_S +
+                  extra_time(v) * QM_S;
     info = qm_vault_get_info(vault);
     if (!qm__disk_overrides_movable(note, info->name, error))
         return false;

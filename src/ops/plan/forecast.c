@@ -40,8 +40,10 @@ take_history(qm_move_survey *l, GStrv history, GError **error)
         if (h->to == QM_STATE_SAVING)
             saving = *h;
         if (h->from == QM_STATE_SAVING && h->to == QM_STATE_SAVED &&
-            h->duration_us > 0 && h->bytes > 0) {
+            h->bytes > 0)
             l->bytes = h->bytes;
+        if (h->from == QM_STATE_SAVING && h->to == QM_STATE_SAVED &&
+            h->duration_us > 0 && h->bytes > 0) {
             l->rate = h->bytes * QM_S / h->duration_us;
             l->save_pause_us = (uint64_t) h->pause_us;
         }
@@ -142,6 +144,7 @@ qm__move_survey_read(const qm_op_context *ctx, const char *vm,
     if (!qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error))
         return false;
     ret->told = qm__told_read(cib);
+    ret->node_speed = g_strdup(qm__given_setting(given, "migration_speed"));
     if (!qm__rating_rules_parse(qm__given_setting(given, "policy"),
                                 qm__given_setting(given, "weights"),
                                 &ret->rules, NULL))
@@ -193,6 +196,7 @@ qm__move_survey_clear(qm_move_survey *l)
     g_free(l->bound);
     g_free(l->bound_to);
     g_free(l->mode);
+    g_free(l->node_speed);
     g_free(l->next);
     g_clear_pointer(&l->next_effects, g_ptr_array_unref);
     qm__planner_free(l->planner);
@@ -294,6 +298,27 @@ forecast_live(const qm_move_survey *l, qm_forecast *f)
                       : MIN(f->pause_us, limit);
 }
 
+/* A paused guest is copied at full speed, and so is one that does not converge
+ * within the limit. */
+static void
+apply_limit(const qm_move_survey *l, qm_forecast *f)
+{
+    qm_forecast slow = *f;
+
+    slow.rate = qm__params_speed(qm__vm_params(l->target), l->node_speed, 1);
+    if (slow.rate == 0 || slow.rate >= f->rate ||
+        (f->method != QM_METHOD_LIVE && f->method != QM_METHOD_QUICK))
+        return;
+    slow.limited = true;
+    slow.took_us = slow.bytes * QM_S / slow.rate;
+    if (f->method == QM_METHOD_LIVE) {
+        forecast_live(l, &slow);
+        slow.pause_us += f->restores_later ? f->took_us : 0;
+    }
+    if (!slow.diverges)
+        *f = slow;
+}
+
 /* As the transports choose on the source. */
 static void
 choose_copy(const qm_move_survey *l, qm_forecast *f)
@@ -371,6 +396,7 @@ qm__forecast_move(const qm_move_survey *l, const char *node,
         qm__told_get(l->told, node, QM_TOLD_FACTS, NULL) == NULL;
     if (ret->restores_later)
         ret->pause_us += ret->took_us;
+    apply_limit(l, ret);
 }
 
 char *

@@ -19,6 +19,7 @@
 typedef struct {
     qm_told *told;
     qm_rating_rules rules;
+    char *node_speed; /* migration_speed of the nodes; NULL: not set */
     /* of one VM; NULL and 0 if none was named */
     qm_vm_ref *target;
     qm_vault_info info;
@@ -97,6 +98,7 @@ typedef struct {
     uint64_t bytes; /* of the image */
     uint64_t rate;  /* bytes/s */
     enum { QM_FROM_NOTHING, QM_FROM_LAST, QM_FROM_NODES } from; /* the rate */
+    bool limited; /* the rate is the bandwidth limit instead */
     uint64_t took_us, pause_us;
     unsigned throttle; /* percent of its CPU time that the guest would lose */
     bool diverges;     /* even so the copy would not end without a long pause */

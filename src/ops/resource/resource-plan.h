@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/vault.h>
+#include "config/params.h"
 #include "pacemaker/edit/vm-config.h"
 #include "ops/op.h"
 #include "pacemaker/model/cib-model.h"
@@ -53,6 +54,10 @@ uint64_t qm__vault_rate(qm_vault *vault);
 uint64_t qm__cib_vm_memory(const qm_cib *cib, const char *id);
 /* The same from the current CIB, for a VM whose vault cannot be read here. */
 uint64_t qm__configured_memory(const qm_op_context *ctx, const char *resource);
+/* The bandwidth limit of a migration from a busy node, bytes/s; 0: none. */
+uint64_t qm__lowest_speed(const qm_params *params);
+/* The timeout that a migration needs to keep to that @speed, seconds. */
+unsigned qm__limited_time(uint64_t memory, uint64_t speed);
 /* How long to wait for its VM to be moved, seconds. */
 int qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault);
 

@@ -456,7 +456,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     if (!vault_responds(e, error) || !qm__sources_shelve_snapshots(e, error) ||
         !qm__switchover_begin(e, QM_ROLE_SOURCE, e->record.image_id, error) ||
         !qm__transport_limit_pause(e, deadline, error) ||
-        !qm__transport_steer(e, false, deadline, error) ||
+        !qm__transport_steer(e, false, 0, deadline, error) ||
         !qm__virt_migrate(link->domain, link->there, &link->options,
                           &link->call, error))
         return false;

@@ -393,10 +393,8 @@ steer(watch *w, GError **error)
     uint64_t speed = MAX(s->touched / SMALL_SECONDS, SMALL_SPEED);
 
     w->gentle = qm__save_is_small(s) && !s->second;
-    if (w->gentle &&
-        !qm__vm_set_speed(e->vm, speed, qm__engine_call(e, s->deadline), error))
-        return false;
-    if (!qm__transport_steer(e, w->gentle || e->precopy, s->deadline, error))
+    if (!qm__transport_steer(e, w->gentle || e->precopy, w->gentle ? speed : 0,
+                             s->deadline, error))
         return false;
     if (w->gentle)
         qm__live_slow_down(e->live, speed);

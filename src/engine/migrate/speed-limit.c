@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A migration that times out becomes a stop, and a stop that times out costs
+ * the guest its memory.  So the limit applies only to a migration whose guest
+ * runs, and yields to its timeout and to those that wait for its turn to end.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include "base/daemon.h"
+#include "engine/state/worker.h"
+#include "speed-limit.h"
+#include "virt/vm-load.h"
+
+#define UPDATE_EVERY (200 * QM_MS)
+#define MEASURE_MAX  (UINT64_C(64) << 30) /* more takes the kernel too long */
+#define NOTE         "limit-until"
+
+static uint64_t
+configured(const qm_engine *e)
+{
+    g_autofree char *node = qm__node_speed();
+    unsigned sharers = e->turn != NULL ? qm__turn_sharers(e->turn) : 1;
+
+    return sharers > 0 ? qm__params_speed(&e->params, node, sharers) : 0;
+}
+
+static uint64_t
+current(const qm_engine *e)
+{
+    uint64_t speed = qm__passed(e->limit.until) ? 0 : configured(e);
+
+    return speed != 0 ? MAX(speed, e->limit.least) : 0;
+}
+
+uint64_t
+qm__speed_limit_begin(qm_engine *e, int64_t until)
+{
+    int64_t time = qm__remaining(until) / 3 * 2;
+    uint64_t bytes = e->dom->memory, speed;
+
+    e->limit.until = 0;
+    if (e->transport == NULL || e->copy == QM_COPY_PAUSED || time < QM_S ||
+        (speed = configured(e)) == 0)
+        return 0;
+    if (bytes <= MEASURE_MAX)
+        bytes = MIN(bytes, qm__vm_touched_memory(e->vm));
+    e->limit.until = qm__deadline_in(time);
+    e->limit.least = bytes / (uint64_t) (time / QM_S);
+    qm__engine_report(e, "limit", "%" PRIu64 " MiB/s%s",
+                      MAX(speed, e->limit.least) >> 20,
+                      e->limit.least >> 20 > speed >> 20
+                          ? ", because the timeout is too short for less"
+                          : "");
+    return MAX(speed, e->limit.least);
+}
+
+void
+qm__speed_limit_update(qm_engine *e)
+{
+    const uint8_t *uuid = qm__engine_uuid(e);
+    g_autofree char *note = NULL;
+
+    if (e->limit.until == 0 || !qm__passed(e->limit.next))
+        return;
+    e->limit.next = qm__deadline_in(UPDATE_EVERY);
+    if (e->precopy && qm__worker_asked(uuid))
+        note = qm__note_read(uuid, NOTE);
+    if (note != NULL)
+        e->limit.until =
+            CLAMP(g_ascii_strtoll(note, NULL, 10), 1, e->limit.until);
+    qm__live_limit(e->live, current(e));
+}
+
+void
+qm__speed_limit_shorten(const qm_engine *e)
+{
+    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", e->t.storage);
+
+    if (qm__worker_exists(qm__engine_uuid(e))) /* else its own time counts */
+        (void) qm__note_write(qm__engine_uuid(e), NOTE, text, NULL);
+}
