@@ -178,7 +178,7 @@ finish(const char *name, pid_t pid, bool collected, int64_t deadline,
     int reaped = collected ? reap(pid, deadline, &status) : 0;
 
     if (reaped == 0) {
-        (void) kill(pid, SIGKILL);
+        (void) kill(getpgid(pid) == pid ? -pid : pid, SIGKILL);
         /* SIGKILL ends it unless it hangs in the kernel: not for long. */
         (void) reap(pid, qm__deadline_in(200 * QM_MS), &status);
         return qm__fail(error, QM_ERROR_TIMEOUT,
@@ -253,11 +253,21 @@ tie_to_parent(void *unused)
 }
 
 bool
+qm__spawn_tied_in(char **environment, const char *const *argv, int64_t deadline,
+                  int *ret_exit, char **ret_out, char **ret_err, GError **error)
+{
+    const program p = {
+        .argv = argv, .environment = environment, .setup = tie_to_parent};
+
+    return run(&p, deadline, ret_exit, ret_out, ret_err, error);
+}
+
+bool
 qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
                char **ret_out, char **ret_err, GError **error)
 {
-    return run(&(program){.argv = argv, .setup = tie_to_parent}, deadline,
-               ret_exit, ret_out, ret_err, error);
+    return qm__spawn_tied_in(NULL, argv, deadline, ret_exit, ret_out, ret_err,
+                             error);
 }
 
 /* Half a second of collect().  The program is stopped while it is ahead of its

@@ -26,9 +26,14 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
 bool qm__spawn_in(char **environment, const char *const *argv,
                   const char *input, int64_t deadline, int *ret_exit,
                   char **ret_out, char **ret_err, GError **error);
-/* qm__spawn() for a program that must die with this process. */
+/* qm__spawn() for a program that must die with this process.  At @deadline its
+ * children are killed, too. */
 bool qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
                     char **ret_out, char **ret_err, GError **error);
+/* Both: with only @environment, and tied to this process. */
+bool qm__spawn_tied_in(char **environment, const char *const *argv,
+                       int64_t deadline, int *ret_exit, char **ret_out,
+                       char **ret_err, GError **error);
 /* False, with the error "TOOL: cannot WHAT: TEXT (exit CODE)"; @text: what it
  * printed, may be NULL. */
 bool qm__spawn_failed(const char *tool, const char *what, int code,

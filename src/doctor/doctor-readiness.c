@@ -6,6 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "doctor.h"
+#include "virt/monitor-scripts.h"
 #include "ops/plan/hosts.h"
 #include "ops/diagnose/vm-problems.h"
 #include "rating/uplinks.h"
@@ -167,6 +168,7 @@ check_channel(cli_examination *x, const qm_vm_report *vm)
     const char *mode = qm__config_value(vm->target->config, "health_check");
 
     if (vm->error == NULL && !vm->dom->has_agent &&
+        qm__params_ping_agent(qm__vm_params(vm->target)) &&
         qm__vm_params(vm->target)->health_check != QM_CHECK_OFF)
         cli_find(x, CLI_WARNING, id,
                  g_strdup_printf("it has health_check=%s, but no guest agent "
@@ -177,12 +179,34 @@ check_channel(cli_examination *x, const qm_vm_report *vm)
                                  id));
 }
 
+static void
+check_scripts(cli_examination *x, const qm_vm_report *vm)
+{
+    const qm_params *p = qm__vm_params(vm->target);
+    const char *id = vm->target->resource;
+    g_autoptr(GError) why = NULL;
+
+    if (p->monitor_scripts == NULL)
+        return;
+    if (!qm__scripts_check(p->monitor_scripts, &why))
+        cli_find(x, CLI_WARNING, id,
+                 g_strconcat(
+                     "this node cannot check its health: ", why->message, NULL),
+                 g_strdup("install the programs on each node, where only root "
+                          "can change them"));
+    else if (p->health_check == QM_CHECK_OFF)
+        cli_find(x, CLI_WARNING, id,
+                 g_strdup("it has monitor_scripts, but health_check is off"),
+                 g_strdup_printf("quickmig set %s health_check=report", id));
+}
+
 void
 cli_check_guest_health(cli_examination *x)
 {
     for (guint i = 0; i < count_vms(x->patient); i++) {
         (void) report_problems(x, i, QM_PROBLEM_HEALTH); /* only a count */
         check_channel(x, x->patient->looks->pdata[i]);
+        check_scripts(x, x->patient->looks->pdata[i]);
     }
 }
 

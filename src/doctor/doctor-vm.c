@@ -181,7 +181,8 @@ cli_check_guest_agent(cli_examination *x, const qm_cib_rsc *n)
     const qm_vm_report *look = look_of(x->patient, n->id);
 
     QM_EACH (op, n->ops)
-        if (look != NULL && !look->dom->has_agent && asks_guest(op)) {
+        if (look != NULL && !look->dom->has_agent && asks_guest(op) &&
+            qm__params_ping_agent(qm__vm_params(look->target))) {
             cli_find(x, CLI_ERROR, n->id,
                      g_strdup("a monitor queries its guest agent, but its "
                               "domain XML has no guest agent channel: "

@@ -25,7 +25,7 @@ static const struct {
     [QM_GUEST_SILENT] = {"silent", "unresponsive",
                          "the guest agent does not respond"},
     [QM_GUEST_FAILING] = {"failing", "unhealthy",
-                          "health_command fails in the guest"},
+                          "health_command or monitor_scripts fails"},
     [QM_GUEST_PANICKED] = {"panicked", "crashed", "the guest kernel panicked"},
     [QM_GUEST_HALTED] = {"halted", "crashed",
                          "the guest kernel panicked or halted"},

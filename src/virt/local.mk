@@ -27,6 +27,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/inventory.h \
 	src/virt/live.c \
 	src/virt/live.h \
+	src/virt/monitor-scripts.c \
+	src/virt/monitor-scripts.h \
 	src/virt/pools.c \
 	src/virt/pools.h \
 	src/virt/qemu-locks.c \

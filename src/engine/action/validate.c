@@ -47,7 +47,7 @@ qm__engine_validate(qm_engine *e, int64_t timeout_ms, GError **error)
                         qm__room_to_save(e->dom->memory) >> 20,
                         qm_vault_get_url(e->vault));
     advise_timeouts(e, timeout_ms);
-    if (e->dom->has_agent)
+    if (e->dom->has_agent || !qm__params_ping_agent(&e->params))
         return true;
     if (e->params.health_command != NULL)
         return qm__fail(error, QM_ERROR_UNSUPPORTED, "VM %s: %s", info->name,

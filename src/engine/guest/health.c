@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The monitor's checks of the guest itself: for a crash, and through its agent.
- * They also follow a monitor that has not opened the vault.
+ * The monitor's checks of the guest itself: for a crash, through its agent, and
+ * with monitor_scripts.  They also follow a monitor that has not opened the
+ * vault.
  *
  * A guest is silent for many reasons that are no fault of its: it is paused,
  * saved, moved, it boots.  Invariant: a miss counts only if the VM ran here,
@@ -18,6 +19,7 @@
 #include "health.h"
 #include "virt/agent-reply.h"
 #include "virt/health.h"
+#include "virt/monitor-scripts.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-crash.h"
 #include "virt/vm-states.h"
@@ -86,13 +88,23 @@ is_agent_connected(const checkup *c)
            qm__domain_agent_connected(xml);
 }
 
+/* This asks the agent, which may hang: the result must still be recorded. */
+static bool
+is_frozen(const checkup *c)
+{
+    int64_t deadline = qm__engine_call(c->e, qm__engine_half(c->e));
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(c->e->params.hypervisor, c->vm.uuid, deadline, &vm,
+                       NULL) &&
+           qm__busy_frozen(vm, deadline);
+}
+
 /* Over a connection of its own: libvirt holds back other calls meanwhile. */
 static void
-check_agent(checkup *c)
+check_agent(checkup *c, int64_t deadline)
 {
     qm_engine *e = c->e;
-    int64_t deadline =
-        MIN(e->t.end, qm__deadline_in(e->params.health_timeout_s * QM_S));
     g_autoptr(qm_vm) vm = NULL;
     g_autofree char *reply = NULL;
 
@@ -105,11 +117,32 @@ check_agent(checkup *c)
     else if (e->params.health_command != NULL &&
              !run_command(e, vm, deadline, &c->why))
         c->result = QM_CHECK_COMMAND_FAILED;
-    else
-        c->result = QM_CHECK_PASSED;
-    /* During a backup the agent runs no commands. */
-    if (c->result == QM_CHECK_COMMAND_FAILED &&
-        qm__busy_frozen(vm, qm__engine_call(e, e->t.end)))
+}
+
+static void
+check_health(checkup *c)
+{
+    qm_engine *e = c->e;
+    int64_t deadline =
+        MIN(e->t.end, qm__deadline_in(e->params.health_timeout_s * QM_S));
+
+    c->result = QM_CHECK_PASSED;
+    if (qm__params_ping_agent(&e->params)) {
+        check_agent(c, deadline);
+        /* An agent that answers proves that the guest has not crashed. */
+        c->crash_checked |= c->result == QM_CHECK_PASSED;
+    }
+    if (c->result == QM_CHECK_PASSED && e->params.monitor_scripts != NULL &&
+        !qm__scripts_run(e->params.monitor_scripts, e->resource, c->vm.name,
+                         deadline, &c->why)) {
+        c->result = QM_CHECK_COMMAND_FAILED;
+        if (c->why->code == QM_ERROR_REFUSED) {
+            qm__engine_report(e, "health", "not checked: %s", c->why->message);
+            return;
+        }
+    }
+    /* A guest that is frozen for a backup runs no commands. */
+    if (c->result == QM_CHECK_COMMAND_FAILED && is_frozen(c))
         return;
     c->agent_checked = c->result == QM_CHECK_PASSED ||
                        e->params.health_check == QM_CHECK_OFF ||
@@ -227,23 +260,21 @@ is_undisturbed(checkup *c)
            now.generation == c->vm.generation;
 }
 
-/* An agent that answers proves that the guest has not crashed. */
 static void
 examine(checkup *c, const qm_health *last)
 {
     qm_engine *e = c->e;
-    bool uses_agent =
+    bool checks =
         c->runs && (c->level_10 || e->params.health_check != QM_CHECK_OFF);
 
     if (e->params.on_guest_crash == QM_ON_CRASH_IGNORE)
         c->crash_checked = true;
-    else if (!uses_agent || last->checked != QM_GUEST_GOOD)
+    else if (!checks || !qm__params_ping_agent(&e->params) ||
+             last->checked != QM_GUEST_GOOD)
         c->crash_checked =
             qm__vm_find_crash(e->vm, last->crash, e->t.end, &c->crash, NULL);
-    if (!uses_agent || c->crash != QM_GUEST_UNKNOWN)
-        return;
-    check_agent(c);
-    c->crash_checked |= c->result == QM_CHECK_PASSED;
+    if (checks && c->crash == QM_GUEST_UNKNOWN)
+        check_health(c);
 }
 
 static qm_health_verdict
