@@ -9,21 +9,33 @@
 #include "ops/protect/protect-many.h"
 #include "handover-print.h"
 
+/* NULL: none.  The caller frees. */
+static char *
+replaced_agent(const qm_protected *p)
+{
+    if (p->replaced_config == NULL)
+        return NULL;
+    return g_strdup_printf("ocf:%s:VirtualDomain", p->replaced_provider != NULL
+                                                       ? p->replaced_provider
+                                                       : "heartbeat");
+}
+
 /* There is no command of crmsh's or pcs's that does it in one. */
 static void
 print_change(const qm_protected *p, GString *out)
 {
     const char *id = p->resource;
+    g_autofree char *agent = replaced_agent(p);
 
     g_string_append_printf(
         out,
         "\nResource %s changes in place, so that its group, constraints, "
         "tickets, priority\nand other meta attributes stay:\n"
-        "- ocf:heartbeat:VirtualDomain config=%s\n"
+        "- %s config=%s\n"
         "+ ocf:quickmig:VirtualMachine vault=%s\n"
         "What only the old one knows is kept in the template before-%s;\n"
         "quickmig unprotect %s makes it that again.\n",
-        id, p->replaced_config, p->vault, id, id);
+        id, agent, p->replaced_config, p->vault, id, id);
     for (char **pair = p->parameters; pair != NULL && *pair != NULL; pair += 2)
         g_string_append_printf(out, "It gets %s=%s\n", pair[0], pair[1]);
 }
@@ -69,6 +81,8 @@ print_text(const qm_protected *p, GString *out)
 static void
 print_json(const qm_protected *p, JsonBuilder *b)
 {
+    g_autofree char *agent = replaced_agent(p);
+
     if (p->vm != NULL)
         cli_json_vm(b, p->vm, p->uuid);
     cli_json_string(b, "resource", p->resource);
@@ -84,9 +98,7 @@ print_json(const qm_protected *p, JsonBuilder *b)
         cli_json_number(b, "rate", p->rate);
         cli_json_number(b, "start_timeout", p->start_timeout);
         cli_json_number(b, "stop_timeout", p->stop_timeout);
-        cli_json_string(
-            b, "replaces",
-            p->replaced_config != NULL ? "ocf:heartbeat:VirtualDomain" : NULL);
+        cli_json_string(b, "replaces", agent);
         cli_json_string(b, "xml", p->xml);
         cli_json_string(b, "crm", p->crm);
         cli_json_string(b, "pcs", p->pcs);

@@ -451,7 +451,7 @@ const cli_command cli_commands[] = {
      0, 1,
      CLI_OPTIONS(
          CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_MOVE_TIMEOUT, VAULT,
-         FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED,
+         FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED, CLI_OPT_YES,
          CLI_TEXT("pool", pool, "POOL", "the vault pool, if there are several"),
          CLI_OPTION("all", 'a', NONE, all, NULL,
                     "protect every suitable VM of this host"),

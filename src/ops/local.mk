@@ -245,6 +245,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource/resource-plan.h \
 	src/ops/resource/storage-deps.c \
 	src/ops/resource/storage-deps.h \
+	src/ops/resource/vd-params.c \
+	src/ops/resource/vd-params.h \
 	src/ops/resource/virtual-domain.c \
 	src/ops/resource/virtual-domain.h \
 	src/ops/status/history.c \

@@ -823,6 +823,14 @@ check_PROGRAMS += tests/unit/migration_params_test
 TESTS += tests/unit/migration_params_test
 tests_unit_migration_params_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/vd_params_test
+TESTS += tests/unit/vd_params_test
+tests_unit_vd_params_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/monitor_scripts_test
+TESTS += tests/unit/monitor_scripts_test
+tests_unit_monitor_scripts_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/pool_test
 TESTS += tests/unit/pool_test
 tests_unit_pool_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

@@ -32,7 +32,7 @@ set_last(qm_vault *vault, const qm_record *record, const qm_node *self,
 
 static bool
 store(const qm_op_context *ctx, qm_vault *vault, const qm_record *record,
-      const qm_fw_item *item, GError **error)
+      const qm_fw_item *item, const qm_image_key *key, GError **error)
 {
     g_autoptr(GBytes) data = NULL;
     g_autoptr(GError) why = NULL;
@@ -42,7 +42,7 @@ store(const qm_op_context *ctx, qm_vault *vault, const qm_record *record,
         qm__state_is_shared(item->path))
         return true; /* it has never run here, or the other nodes see them */
     if (qm__state_read(item->path, item->most, 0, &data, &stamp, &why) &&
-        qm__fw_store(vault, item, data, record->generation, NULL, &why))
+        qm__fw_store(vault, item, data, record->generation, key, &why))
         return true;
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
         return qm__propagate(error, &why);
@@ -52,7 +52,8 @@ store(const qm_op_context *ctx, qm_vault *vault, const qm_record *record,
 
 static bool
 store_all(const qm_op_context *ctx, const char *url, const qm_domxml *dom,
-          const qm_fw_item items[QM_FW_ITEMS], GError **error)
+          const qm_fw_item items[QM_FW_ITEMS], const qm_image_key *key,
+          GError **error)
 {
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
@@ -64,13 +65,14 @@ store_all(const qm_op_context *ctx, const char *url, const qm_domxml *dom,
            qm__vault_open_at(ctx, url, (uint16_t) self.id, &vault, error) &&
            qm__vault_acquire_off(ctx, vault, &record, error) &&
            set_last(vault, &record, &self, error) &&
-           store(ctx, vault, &record, &items[0], error) &&
-           store(ctx, vault, &record, &items[1], error);
+           store(ctx, vault, &record, &items[0], key, error) &&
+           store(ctx, vault, &record, &items[1], key, error);
 }
 
 bool
 qm__firmware_import(const qm_op_context *ctx, const char *url,
-                    const qm_domxml *dom, const char *xml, GError **error)
+                    const qm_domxml *dom, const char *xml,
+                    const qm_image_key *key, GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS];
     g_auto(qm_firmware) files = {0};
@@ -79,7 +81,7 @@ qm__firmware_import(const qm_op_context *ctx, const char *url,
         return false;
     qm__fw_items(&files, items);
     return (files.nvram == NULL && files.tpm == NULL) ||
-           store_all(ctx, url, dom, items, error) ||
+           store_all(ctx, url, dom, items, key, error) ||
            qm__fail_prefixed(error, "%s was not protected: ", dom->name);
 }
 

@@ -14,9 +14,11 @@
 /* Does it have any? */
 bool qm__has_firmware_state(const char *xml);
 /* Stores this host's files in the vault at @url, which is OFF; they supersede
- * every node's copy.  Files that are too large cause only a warning. */
+ * every node's copy.  Files that are too large cause only a warning.  @key may
+ * be NULL. */
 bool qm__firmware_import(const qm_op_context *ctx, const char *url,
-                         const qm_domxml *dom, const char *xml, GError **error);
+                         const qm_domxml *dom, const char *xml,
+                         const qm_image_key *key, GError **error);
 /* This host gets what the vault has, where that is newer.  From then on it has
  * the newest. */
 bool

@@ -95,6 +95,9 @@ summarize(const qm_protect_result *p, qm_protected *ret)
                           .crm = qm__vm_config_crm(p->plan),
                           .pcs = qm__vm_config_pcs(p->plan)};
     memcpy(ret->uuid, p->dom->uuid, QM_UUID_LEN);
+    /* An older release rejects a result with a member that it does not know. */
+    if (p->before != NULL && g_strcmp0(p->before->provider, "heartbeat") != 0)
+        ret->replaced_provider = g_strdup(p->before->provider);
 }
 
 static bool
@@ -146,6 +149,7 @@ const qm_remote_op qm__remote_protect = {
         QM_FIELD(PLAIN, qm_protected, start_timeout),
         QM_FIELD(PLAIN, qm_protected, stop_timeout),
         QM_FIELD(TEXT, qm_protected, replaced_config),
+        QM_FIELD(TEXT, qm_protected, replaced_provider),
         QM_FIELD(LIST, qm_protected, parameters),
         QM_FIELD(LIST, qm_protected, steps), QM_FIELD(TEXT, qm_protected, xml),
         QM_FIELD(TEXT, qm_protected, crm), QM_FIELD(TEXT, qm_protected, pcs)),

@@ -19,10 +19,11 @@ typedef struct {
     bool off, vault_existed, daemon_added;
     uint64_t memory, rate;
     unsigned vcpus, start_timeout, stop_timeout;
-    char *replaced_config; /* of its VirtualDomain resource; NULL: none */
-    GStrv parameters;      /* chosen for that resource: name, value, … */
-    GStrv steps;           /* of a dry run */
-    char *xml, *crm, *pcs; /* its configuration */
+    char *replaced_config;   /* of its VirtualDomain resource; NULL: none */
+    char *replaced_provider; /* likewise; NULL: heartbeat */
+    GStrv parameters;        /* chosen for that resource: name, value, … */
+    GStrv steps;             /* of a dry run */
+    char *xml, *crm, *pcs;   /* its configuration */
     qm_handover_plan handover;
 } qm_protected;
 

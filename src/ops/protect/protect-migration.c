@@ -2,14 +2,29 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * How a newly protected VM migrates and stops, and what that asks of its vault.
+ * Options come first, then its VirtualDomain resource, then the cluster's
+ * defaults.
  */
 #include "config.h"
 #include <string.h>
 #include "virt/virt-remote.h"
 #include "ops/resource/migration-params.h"
 #include "ops/check/preflight.h"
+#include "base/timeouts.h"
+#include "config/param-value.h"
+#include "ops/cluster/old-nodes.h"
+#include "ops/handover/firmware-transfer.h"
+#include "ops/resource/vd-params.h"
+#include "previous-params.h"
 #include "protect.h"
+#include "virt/monitor-scripts.h"
 #include "virt/vm-define.h"
+
+/* Cluster properties. */
+#define DEFAULT_URI    "quickmig-migration-uri"
+#define DEFAULT_SECRET "quickmig-image-secret"
+
+#define SCRIPTS_S 20 /* as much as the monitor's timeout allows */
 
 static void
 add(GStrvBuilder *pairs, const char *name, const char *value)
@@ -35,7 +50,7 @@ as_requested(const qm_protect_result *p, const char *old_node,
 
 static void
 as_before(const qm_protect_result *p, const qm_cib *cib, const char *old_node,
-          qm_migration_params *ret)
+          qm_migration_params *ret, GPtrArray *lapses)
 {
     g_autoptr(GError) why = NULL;
 
@@ -43,20 +58,131 @@ as_before(const qm_protect_result *p, const qm_cib *cib, const char *old_node,
         (ret->uri == NULL || old_node == NULL))
         return;
     qm__migration_params_clear(ret);
-    qm__op_warn(p->ctx,
-                "%s will migrate through its vault (%s%s); for direct "
-                "migration, set migration_uri with quickmig set",
-                p->dom->name,
-                why != NULL ? why->message : "quickmig is too old on node ",
-                why != NULL ? "" : old_node);
+    g_ptr_array_add(
+        lapses, g_strdup_printf("its transport (%s%s): it migrates like a new "
+                                "VM, unless you set migration_uri",
+                                why != NULL ? why->message
+                                            : "quickmig is too old on node ",
+                                why != NULL ? "" : old_node));
 }
+
+static void
+plan_timeout(qm_protect_result *p, const qm_params *params)
+{
+    p->plan->migrate =
+        qm__limited_time(p->dom->memory, qm__lowest_speed(params));
+}
+
+/* --- VirtualDomain's other settings -------------------------------------- */
+
+/* The scripts get another environment than before.  So they may restart the
+ * guest only if they have passed in it. */
+static void
+plan_scripts(const qm_protect_result *p, const char *scripts,
+             GStrvBuilder *pairs, GPtrArray *lapses)
+{
+    bool runs = p->defined & QM_DEFINED_ACTIVE;
+    const char *mode = p->request->health_check;
+    g_autoptr(GError) why = NULL;
+    bool passed =
+        runs && qm__scripts_run(scripts, p->before->id, p->dom->name,
+                                qm__deadline_in(SCRIPTS_S * QM_S), &why);
+
+    add(pairs, "monitor_scripts", scripts);
+    add(pairs, "health_timeout", G_STRINGIFY(SCRIPTS_S));
+    if (mode == NULL)
+        add(pairs, "health_check", passed ? "restart" : "report");
+    if (why != NULL || (!runs && mode == NULL))
+        g_ptr_array_add(
+            lapses,
+            g_strdup_printf("%s; once they pass, set health_check=restart",
+                            runs ? why->message
+                                 : "monitor_scripts: they cannot be tried "
+                                   "while the VM is off"));
+    g_ptr_array_add(lapses,
+                    g_strdup("monitor_scripts: a start does not wait for them; "
+                             "see boot_time"));
+}
+
+/* Returns its stop_action; NULL: the default. */
+static const char *
+translate(qm_protect_result *p, const qm_cib *cib, GStrvBuilder *pairs,
+          GPtrArray *lapses)
+{
+    const qm_cib_rsc *resource = qm__cib_primitive(cib, p->before->id);
+    g_autoptr(qm_config) config =
+        qm__vd_translate(cib, p->before->id, p->ctx->connect, lapses);
+    const qm_params *params = qm__config_params(config);
+
+    add(pairs, "downtime_limit", qm__config_given(config, "downtime_limit"));
+    add(pairs, "migration_speed", qm__config_given(config, "migration_speed"));
+    plan_timeout(p, params);
+    if (params->monitor_scripts != NULL)
+        plan_scripts(p, params->monitor_scripts, pairs, lapses);
+    if (p->request->stop_action != NULL)
+        return p->request->stop_action;
+    if (p->plan->bound || p->plan->teamed) {
+        if (params->stop_action == QM_STOP_POWEROFF)
+            g_ptr_array_add(lapses,
+                            g_strdup("force_stop: set stop_action=poweroff"));
+    } else if (params->stop_action == QM_STOP_POWEROFF) {
+        return "poweroff";
+    } else if (qm__vd_param(resource, "snapshot") == NULL) {
+        qm__op_warn(p->ctx,
+                    "a stop of %s will save its memory instead of shutting it "
+                    "down, unless you set stop_action=shutdown",
+                    p->before->id);
+    }
+    return NULL;
+}
+
+/* --- the cluster's defaults ---------------------------------------------- */
+
+static bool
+read_default(const qm_cib *cib, const char *property, const char *name,
+             char **ret, GError **error)
+{
+    const char *value = qm__cib_property(cib, property);
+
+    return value == NULL || *value == '\0' ||
+           qm__parameter_parse(qm__parameter_find(name), value, ret, error) ||
+           qm__fail_prefixed(error, "cluster property %s: ", property);
+}
+
+/* A VM that is protected again gets the parameters that it had, if they are
+ * known: its vault may not be encrypted. */
+static bool
+apply_defaults(qm_protect_result *p, const qm_cib *cib, char **uri,
+               GStrvBuilder *pairs, GError **error)
+{
+    bool again = p->reprotect || p->request->recover;
+    g_autofree char *usual = NULL, *secret = NULL;
+    g_autoptr(qm_vm_ref) vm =
+        qm__vm_ref_new(p->plan->id, p->plan->vault, p->ctx->connect);
+
+    if (!read_default(cib, DEFAULT_URI, "migration_uri", &usual, error) ||
+        !read_default(cib, DEFAULT_SECRET, "image_secret", &secret, error))
+        return false;
+    if (again && (usual != NULL || secret != NULL))
+        qm__previous_params_find(p->plan, NULL);
+    if (p->plan->more != NULL)
+        return true;
+    if (*uri == NULL &&
+        qm__old_nodes_accept(cib, p->plan->id, "migration_uri", usual, NULL))
+        *uri = g_steal_pointer(&usual);
+    add(pairs, "image_secret", secret);
+    return again || qm__image_key_fetch(p->ctx, vm, secret, &p->key, error) ||
+           qm__fail_prefixed(error, "cluster property " DEFAULT_SECRET ": ");
+}
+
+/* --- all of it ----------------------------------------------------------- */
 
 /* A running guest that needs gates reaches the cluster by a save. */
 static unsigned
-size_flags(const qm_protect_result *p, const char *uri)
+size_flags(const qm_protect_result *p, const char *uri, const char *stop_action)
 {
     g_autoptr(qm_config) config =
-        qm__config_with(NULL, "stop_action", p->request->stop_action);
+        qm__config_with(NULL, "stop_action", stop_action);
     qm_params params = *qm__config_params(config);
     bool saved = (p->defined & QM_DEFINED_ACTIVE) && !p->request->restart &&
                  (p->request->stopped || p->dom->disks->len > 0);
@@ -71,21 +197,32 @@ qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
 {
     g_autofree char *old_node = qm__strict_node(cib);
     g_autoptr(GStrvBuilder) pairs = g_strv_builder_new();
+    g_autoptr(GPtrArray) lapses = g_ptr_array_new_with_free_func(g_free);
     g_auto(qm_migration_params) params = {0};
+    const char *stop_action = p->request->stop_action;
 
     if (p->request->migration_uri != NULL) {
         if (!as_requested(p, old_node, &params, error))
             return false;
     } else if (p->before != NULL) {
-        as_before(p, cib, old_node, &params);
+        as_before(p, cib, old_node, &params, lapses);
     }
-    add(pairs, "stop_action", p->request->stop_action);
+    if (!apply_defaults(p, cib, &params.uri, pairs, error))
+        return false;
+    if (p->before != NULL)
+        stop_action = translate(p, cib, pairs, lapses);
+    else
+        plan_timeout(p, qm__config_params(NULL));
+    add(pairs, "stop_action", stop_action);
     if (params.uri != NULL) {
         add(pairs, "migration_uri", params.uri);
         add(pairs, "migration_address", params.address);
         add(pairs, "migration_tls", params.tls ? "true" : NULL);
-        p->size_flags = size_flags(p, params.uri);
+        p->size_flags = size_flags(p, params.uri, stop_action);
     }
+    QM_EACH_IN (const char, text, lapses)
+        qm__op_warn(p->ctx, "%s: not converted: %s", p->before->id, text);
+    p->lapses = lapses->len > 0;
     p->plan->chosen = g_strv_builder_end(pairs);
     return true;
 }

@@ -31,6 +31,9 @@ qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
 {
     g_auto(qm_placement) at = {0};
 
+    if (before->vm == NULL)
+        return qm__refuse(error, "%s has no parameter config of its own",
+                          before->id);
     if (!qm__placement_look(before->id, node, qm__op_deadline(ctx), &at, NULL,
                             error))
         return false;
@@ -256,7 +259,8 @@ hand_in_firmware(const protection *p, GError **error)
                     "has.  If it ran on another node last, they may be old: "
                     "unprotect it, and protect it there",
                     p->before->vm, p->self.name);
-    return qm__firmware_import(p->ctx, p->plan->vault, p->dom, p->xml, error);
+    return qm__firmware_import(p->ctx, p->plan->vault, p->dom, p->xml, p->key,
+                               error);
 }
 
 const char *

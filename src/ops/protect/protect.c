@@ -41,6 +41,7 @@ qm__protect_result_clear(protection *p)
     qm__vm_close(p->vm);
     qm__vm_config_free(p->plan);
     qm__vd_free(p->before);
+    qm__image_key_free(p->key);
     g_free(p->node);
     g_free(p->completed);
     qm__op_unregister(p->entry);
@@ -155,7 +156,8 @@ static bool
 import_firmware(const protection *p, GError **error)
 {
     return (p->formatted && p->defined == 0) ||
-           qm__firmware_import(p->ctx, p->url->text, p->dom, p->xml, error);
+           qm__firmware_import(p->ctx, p->url->text, p->dom, p->xml, p->key,
+                               error);
 }
 
 /* Its guest may have outlived the resource, on the node that the record names.
@@ -274,12 +276,23 @@ qm__protect_plan(const qm_op_context *ctx, const qm_protect_request *request,
     (void) plan(p, &p->error);
 }
 
+/* The VM may have moved while the question was open. */
+static bool
+confirm(const protection *p, GError **error)
+{
+    return !p->lapses || p->resuming || p->request->dry_run ||
+           (qm__op_may_discard(p->ctx, error,
+                               "Convert %s without these settings?",
+                               p->before->id) &&
+            qm__protect_check_vd(p->ctx, p->before, p->self.name, error));
+}
+
 void
 qm__protect_prepare(protection *p)
 {
     bool dry_run = p->request->dry_run;
 
-    if (p->error == NULL && p->completed == NULL &&
+    if (p->error == NULL && p->completed == NULL && confirm(p, &p->error) &&
         qm__attached_disks_plan(p->ctx, p->dom, dry_run, p->plan, &p->error) &&
         !dry_run && make_vault(p, &p->error))
         (void) hand_over(p, &p->error);

@@ -7,6 +7,7 @@
  * Turns a libvirt VM into a cluster resource.
  */
 #include "domain/domxml.h"
+#include "image/image-crypt.h"
 #include "virt/vm.h"
 #include "ops/lookup/pool.h"
 #include "ops/resource/virtual-domain.h"
@@ -60,8 +61,10 @@ typedef struct {
     bool live;         /* it keeps its memory, here or in its vault */
     qm_record record;
     qm_handover_plan handover;
-    bool off;      /* it is not started */
-    qm_vd *before; /* its VirtualDomain resource; NULL: none */
+    bool off;          /* it is not started */
+    qm_vd *before;     /* its VirtualDomain resource; NULL: none */
+    bool lapses;       /* some of that resource's settings are not translated */
+    qm_image_key *key; /* of the cluster's default secret; NULL: none */
     qm_node self;
     uint64_t rate; /* of its last save, bytes a second; 0: unknown */
     qm_vm_config *plan;

@@ -5,6 +5,7 @@
 #include "base/fail.h"
 #include "virt/virt-remote.h"
 #include "migration-params.h"
+#include "virtual-domain.h"
 
 typedef struct {
     const qm_cib *cib;
@@ -23,9 +24,7 @@ qm__migration_params_clear(qm_migration_params *params)
 static char *
 parameter(const virtual_domain *vd, const char *name)
 {
-    const char *value = qm__attr(vd->resource->params, name);
-
-    return value != NULL && *value != '\0' ? g_strdup(value) : NULL;
+    return g_strdup(qm__vd_param(vd->resource, name));
 }
 
 static bool

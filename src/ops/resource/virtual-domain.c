@@ -14,9 +14,20 @@ qm__vd_free(qm_vd *vd)
     if (vd == NULL)
         return;
     g_free(vd->id);
+    g_free(vd->provider);
     g_free(vd->config);
     g_free(vd->vm);
     g_free(vd);
+}
+
+const char *
+qm__vd_param(const qm_cib_rsc *resource, const char *name)
+{
+    const char *value = NULL;
+
+    for (; value == NULL && resource != NULL; resource = resource->parent)
+        value = qm__attr(resource->params, name);
+    return value != NULL && *value != '\0' ? value : NULL;
 }
 
 char *
@@ -48,6 +59,7 @@ read_vd(const qm_cib_rsc *resource, char *(*name_of)(const char *config))
     qm_vd *vd = g_new0(qm_vd, 1);
 
     vd->id = g_strdup(resource->id);
+    vd->provider = g_strdup(resource->provider);
     vd->config = g_strdup(qm__attr(resource->params, "config"));
     if (vd->config == NULL)
         return vd;
@@ -64,7 +76,7 @@ qm__vd_find(const qm_cib *cib, const char *name,
     QM_EACH (n, cib->primitives) {
         g_autoptr(qm_vd) vd = NULL;
 
-        if (!qm__rsc_is_a(n, "ocf", "heartbeat", "VirtualDomain"))
+        if (!qm__rsc_is_a(n, "ocf", NULL, "VirtualDomain"))
             continue;
         vd = read_vd(n, name_of);
         if (strcmp(vd->id, name) == 0 || g_strcmp0(vd->vm, name) == 0)

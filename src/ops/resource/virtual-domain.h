@@ -4,7 +4,7 @@
 #define QM_OPS_VIRTUAL_DOMAIN_H
 
 /*
- * Finds resources that are or were ocf:heartbeat:VirtualDomain.
+ * Finds resources that are or were VirtualDomain, of any provider.
  * Pure, except for qm__vd_name_of().
  */
 #include "resource-plan.h"
@@ -14,10 +14,13 @@
 
 typedef struct {
     char *id;
-    char *config; /* the domain XML, on every node */
-    char *vm;     /* its name */
+    char *provider; /* of the agent, which may be a copy of heartbeat's */
+    char *config;   /* the domain XML, on every node */
+    char *vm;       /* its name */
 } qm_vd;
 
+/* Its own or its group's; NULL: not set, or empty. */
+const char *qm__vd_param(const qm_cib_rsc *resource, const char *name);
 /* The name in the domain XML at @config; NULL: it cannot be read here. */
 char *qm__vd_name_of(const char *config);
 

@@ -100,7 +100,7 @@ return_resource(const removal *l, const char *node, GError **error)
     if (!restore_resource(l, error))
         return false;
     QM_CRASH_POINT("resource-replaced");
-    if (!qm__reprobe(l->ctx, l->target->resource, "heartbeat", node,
+    if (!qm__reprobe(l->ctx, l->target->resource, l->before->provider, node,
                      qm__op_move_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("resource-probed");
@@ -292,7 +292,7 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
     if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))
         qm__secret_free(xml);
     runs = defined & QM_DEFINED_ACTIVE;
-    if (!qm__reprobe(ctx, vd->id, "heartbeat", runs ? self.name : NULL,
+    if (!qm__reprobe(ctx, vd->id, vd->provider, runs ? self.name : NULL,
                      deadline, error) ||
         !qm__resource_release(vd->id, error))
         return false;

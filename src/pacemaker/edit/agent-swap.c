@@ -149,12 +149,13 @@ static void
 put_aside(xmlNode *cib, xmlNode *resource, const char *id)
 {
     g_autofree char *before_id = g_strconcat(QM_BEFORE_PREFIX, id, NULL);
+    g_autofree char *provider = qm__walk_get(resource, "provider");
     xmlNode *before = xmlNewNode(NULL, BAD_CAST "template");
 
     qm__walk_drop(find_before(cib, id));
     add(qm__walk_element(cib, NULL, "resources"), before);
-    qm__edit_set(before, "id", before_id, "class", "ocf", "provider",
-                 "heartbeat", "type", "VirtualDomain", NULL);
+    qm__edit_set(before, "id", before_id, "class", "ocf", "provider", provider,
+                 "type", "VirtualDomain", NULL);
     for (const char *const *name = changed; *name != NULL; name++) {
         const xmlNode *pair = qm__edit_pair(resource, "meta_attributes", *name);
         g_autofree char *value =
@@ -209,6 +210,7 @@ qm__vd_put_back(qm_draft *d, const char *id, GError **error)
     xmlNode *cib = qm__draft_root(d);
     xmlNode *resource = find_resource(cib, id, error), *next;
     xmlNode *before = find_before(cib, id);
+    g_autofree char *provider = NULL;
 
     if (resource == NULL)
         return false;
@@ -225,7 +227,8 @@ qm__vd_put_back(qm_draft *d, const char *id, GError **error)
             qm__walk_drop(qm__edit_pair(resource, "meta_attributes", *name));
     copy_pairs(before, resource, "meta_attributes", changed);
     move_own(before, resource, false);
-    qm__edit_set(resource, "provider", "heartbeat", NULL);
+    provider = qm__walk_get(before, "provider");
+    qm__edit_set(resource, "provider", provider, NULL);
     qm__edit_set(resource, "type", "VirtualDomain", NULL);
     qm__walk_drop(before);
     return true;

@@ -284,7 +284,7 @@ add_vm(const qm_vm_config *p, bool guarded, GString *out)
     add_op(out, p->id, "start", "0", p->start);
     add_op(out, p->id, "stop", "0", p->stop);
     add_op(out, p->id, "monitor", "10s", 30);
-    add_op(out, p->id, "migrate_to", "0", p->stop);
+    add_op(out, p->id, "migrate_to", "0", MAX(p->stop, p->migrate));
     add_op(out, p->id, "migrate_from", "0", p->start);
     g_string_append(out, "</operations></primitive>");
 }
@@ -385,7 +385,8 @@ qm__primitive_crm(const qm_vm_config *p)
         "    op migrate_to timeout=%us interval=0 \\\n"
         "    op migrate_from timeout=%us interval=0 \\\n"
         "    meta %s\n",
-        p->id, params, p->start, p->stop, p->stop, p->start, metas);
+        p->id, params, p->start, p->stop, MAX(p->stop, p->migrate), p->start,
+        metas);
 }
 
 char *
@@ -441,7 +442,8 @@ qm__primitive_pcs(const qm_vm_config *p)
         "    monitor interval=10s timeout=30s \\\n"
         "    migrate_to timeout=%us migrate_from timeout=%us \\\n"
         "    meta %s\n",
-        p->id, params, p->start, p->stop, p->stop, p->start, metas);
+        p->id, params, p->start, p->stop, MAX(p->stop, p->migrate), p->start,
+        metas);
 }
 
 char *

@@ -51,6 +51,7 @@ typedef struct {
     uint64_t memory;      /* bytes */
     int64_t teardown;     /* see qm__teardown_time() */
     unsigned start, stop; /* timeouts of actions that copy memory, seconds */
+    unsigned migrate;     /* that of migrate_to, if it is longer than @stop */
     bool stopped;         /* target-role=Stopped */
     bool bound;           /* its memory cannot be saved */
     bool teamed;          /* … or only by a live migration */

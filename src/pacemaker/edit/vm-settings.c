@@ -220,6 +220,10 @@ qm__settings_apply(qm_draft *d, const char *xml, const qm_cib_rsc *vm)
         insert(d, primitive, part);
     for (size_t i = 0; i < G_N_ELEMENTS(kept); i++)
         qm__draft_set_param(d, vm->id, kept[i], qm__rsc_param(vm, kept[i]));
+    /* Its new vault is already encrypted with the cluster's default. */
+    if (qm__rsc_param(vm, "image_secret") != NULL)
+        qm__draft_set_param(d, vm->id, "image_secret",
+                            qm__rsc_param(vm, "image_secret"));
     qm__draft_set_meta(d, vm->id, "target-role",
                        qm__attr(vm->meta, "target-role"));
     if (!qm__cib_bool(qm__attr(vm->meta, "allow-migrate"), true) ||
