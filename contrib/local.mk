@@ -105,6 +105,7 @@ collection_files = \
 	contrib/ansible/roles/quickmig/tasks/fence-test.yml \
 	contrib/ansible/roles/quickmig/tasks/fencing.yml \
 	contrib/ansible/roles/quickmig/tasks/main.yml \
+	contrib/ansible/roles/quickmig/tasks/migration.yml \
 	contrib/ansible/roles/quickmig/tasks/nfs.yml \
 	contrib/ansible/roles/quickmig/tasks/node.yml \
 	contrib/ansible/roles/quickmig/tasks/online.yml \

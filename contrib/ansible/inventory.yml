@@ -17,6 +17,9 @@ quickmig_nodes:
 
     quickmig_nfs: 192.0.2.10:/export/vms
 
+    # quickmig_transport: direct  # instead of through the storage
+    # quickmig_memory_key: "{{ lookup('file', inventory_dir ~ '/memory-key') }}"  # encrypts saved memory
+
     # quickmig_notify: mailto:admin@example.com  # or a webhook, or a list
     # quickmig_backup: /srv/backup --keep-daily 7 --rehearse
 

@@ -14,7 +14,7 @@
 step_mistakes() {
     host_add n1
     host_add n2
-    sed -i 's/ n3:/ # n3:/' inventory.yml
+    sed -i 's/ n3:/ # n3:/; s/# quickmig_transport:/quickmig_transport:/' inventory.yml
     stops "has no bridge br0" setup
     on n2 sed -i.orig 's/Debian/Ubuntu/; s/debian/ubuntu/' /etc/os-release
     stops "needs Debian 12 or later" setup
@@ -45,7 +45,7 @@ step_second_run() {
 step_first_vm() {
     guest_create n1 web
     stops "runs unprotected VMs: web" update -e quickmig_always_reboot=true
-    on n1 quickmig protect web --migration-uri 'qemu+ssh://%n/system' || fail "protect"
+    on n1 quickmig protect web || fail "protect"
     on n1 quickmig move web n2 --mode direct || fail "no direct migration"
     on n2 ip -brief link show master br0 | grep ^vnet || fail "web is not on the bridge"
     on n1 quickmig backup web /srv/quickmig/backup || fail "no backup"

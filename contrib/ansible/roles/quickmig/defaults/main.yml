@@ -22,6 +22,9 @@ quickmig_ceph: ""
 quickmig_ceph_key: ""
 quickmig_pool: vms
 
+quickmig_transport: vault
+quickmig_memory_key: ""
+
 quickmig_bridge: ""
 quickmig_bridge_port: ""
 

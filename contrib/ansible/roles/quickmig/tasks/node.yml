@@ -21,6 +21,9 @@
   ansible.builtin.include_tasks: ceph.yml
   when: quickmig_ceph != ''
 
+- name: Prepare migrations
+  ansible.builtin.import_tasks: migration.yml
+
 # A typo in the inventory must not replace settings that work.
 - name: Log in to the node's BMC from another node
   ansible.builtin.command:
@@ -89,6 +92,24 @@
         argv: [quickmig, pool, add, --json, "{{ quickmig_pool }}", "{{ quickmig_ceph or quickmig_directory ~ '/vaults' }}"]
       register: quickmig_added
       changed_when: quickmig_added.rc == 0 and (quickmig_added.stdout | from_json).added
+
+    - name: Set the defaults of quickmig protect
+      ansible.builtin.shell:
+        cmd: |
+          set -euo pipefail
+          property() { crm_attribute --type crm_config --name {{ item.key }} "$@"; }
+          value={{ item.value | quote }}
+          [[ $(property --query --quiet --default '') != "$value" ]] || exit 0
+          if [[ -n $value ]]; then property --update "$value"; else property --delete; fi
+          echo changed
+        executable: /bin/bash
+      vars:
+        quickmig_defaults:
+          quickmig-migration-uri: "{{ 'qemu+ssh://%n/system' if quickmig_transport == 'direct' else '' }}"
+          quickmig-image-secret: "{{ quickmig_memory_secret if quickmig_memory_key else '' }}"
+      loop: "{{ quickmig_defaults | dict2items }}"
+      register: quickmig_property
+      changed_when: quickmig_property.stdout != ''
 
     - name: Add the receivers of notifications
       ansible.builtin.command:

@@ -7,6 +7,7 @@ quickmig_arbiters: "{{ groups.quickmig_quorum | default([]) }}"
 quickmig_peer: "{{ quickmig_names | reject('eq', inventory_hostname) | first }}"
 quickmig_receivers: "{{ [quickmig_notify, quickmig_heartbeat] | flatten | select | list }}"
 quickmig_state_dir: /var/lib/quickmig-ansible
+quickmig_memory_secret: "{{ 'quickmig memory' | to_uuid }}"
 quickmig_uses_directory: "{{ quickmig_nfs != '' or quickmig_ceph == '' }}"
 
 # quickmig comes before cockpit-quickmig, which depends on it.
