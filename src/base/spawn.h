@@ -30,13 +30,13 @@ bool qm__spawn_in(char **environment, const char *const *argv,
  * children are killed, too. */
 bool qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
                     char **ret_out, char **ret_err, GError **error);
-/* A file without a name that holds @input, to be read from its beginning.  -1:
- * see errno. */
-int qm__input_file(const char *input);
 /* Both: with only @environment, and tied to this process. */
 bool qm__spawn_tied_in(char **environment, const char *const *argv,
                        int64_t deadline, int *ret_exit, char **ret_out,
                        char **ret_err, GError **error);
+/* A file without a name that holds @input, to be read from its beginning.  -1:
+ * see errno. */
+int qm__input_file(const char *input);
 /* False, with the error "TOOL: cannot WHAT: TEXT (exit CODE)"; @text: what it
  * printed, may be NULL. */
 bool qm__spawn_failed(const char *tool, const char *what, int code,

@@ -117,9 +117,11 @@ qm__transport_steer(qm_engine *e, bool held, uint64_t slow, int64_t deadline,
 
     limits.max_speed = qm__speed_limit_begin(e, limits.until);
     speed = qm__speed_min(slow, limits.max_speed);
-    if ((speed != 0 || e->link != NULL) &&
+    if (speed != 0 &&
         !qm__vm_set_speed(e->vm, speed, qm__engine_call(e, deadline), error))
         return false;
+    if (speed == 0 && e->link != NULL) /* it may have ended already */
+        (void) qm__vm_set_speed(e->vm, 0, qm__engine_call(e, deadline), NULL);
     return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
                           held, qm__engine_call(e, deadline), &e->live, error);
 }
