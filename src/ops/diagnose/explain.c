@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "explain.h"
+#include "pacemaker/cib.h"
 
 qm_blocker *
 qm__blocker_query(const qm_op_context *ctx)
@@ -25,6 +26,25 @@ qm__blocker_prefix(const qm_op_context *ctx, GError **error)
         blocker = qm__blocker_query(ctx);
     if (blocker != NULL)
         g_prefix_error(error, "%s: ", blocker->text);
+}
+
+/* For a VM that has no outage. */
+static const char *
+why_unwanted(const qm_op_context *ctx, const char *resource)
+{
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *r;
+    const char *role;
+
+    if (resource == NULL || !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+        return NULL;
+    r = qm__cib_primitive(cib, resource);
+    if (r == NULL)
+        return "its resource was deleted meanwhile";
+    role = qm__cib_meta(cib, r, "target-role");
+    return role != NULL && g_ascii_strcasecmp(role, "Stopped") == 0
+               ? "it was stopped meanwhile (target-role=Stopped)"
+               : NULL;
 }
 
 bool
@@ -51,7 +71,9 @@ qm__refuse_down(const qm_op_context *ctx, const qm_vm_ref *vm, const char *name,
     qm__vm_status_clear(&status);
     qm__snapshot_clear(&snapshot);
     if (why == NULL)
-        return qm__refuse(error, "%s does not start: see crm_mon -1rf", name);
+        return qm__refuse(error, "%s does not start: %s", name,
+                          why_unwanted(ctx, vm->resource)
+                              ?: "see crm_mon -1rf");
     return qm__refuse(error, "%s does not start: %s. Fix: %s", name, why, fix);
 }
 

@@ -279,8 +279,8 @@ stop(removal *r, GError **error)
             r->info.name, r->target->resource);
     return r->record.state == QM_STATE_OFF ||
            qm__refuse(error,
-                      "%s is stopped, but its vault says %s: it stays a "
-                      "resource of the cluster",
+                      "%s was stopped, but its vault says %s, so it may have "
+                      "been started again: it stays a resource of the cluster",
                       r->info.name, qm_state_name(r->record.state));
 }
 
