@@ -58,6 +58,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/fence-devices.h \
 	src/pacemaker/fence-watch.c \
 	src/pacemaker/fence-watch.h \
+	src/pacemaker/history-entries.c \
+	src/pacemaker/history-entries.h \
 	src/pacemaker/internal.h \
 	src/pacemaker/model/arena.c \
 	src/pacemaker/model/arena.h \

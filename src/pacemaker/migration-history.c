@@ -8,10 +8,9 @@
  */
 #include "config.h"
 #include <string.h>
-#include "change.h"
+#include "history-entries.h"
 #include "internal.h"
 #include "migration-history.h"
-#include "pacemaker/edit/elements.h"
 
 /* A clock may also be set back later, so no entry is kept for long. */
 #define KEPT_S 600
@@ -124,32 +123,23 @@ qm__migration_history(const qm_cib *cib, int64_t now_s)
     return worst;
 }
 
+static bool
+is_removable(const qm_cib *cib, const char *node, const qm_cib_action *a)
+{
+    sequel unused;
+
+    return is_finished(cib, node, a, &unused);
+}
+
 void
 qm__finished_migrations_drop(const qm_cib *cib, qm_draft *d)
 {
-    const xmlNode *status = qm__walk_child(qm__draft_root(d), "status");
-    sequel unused;
-
-    QM_EACH (s, cib->states) {
-        xmlNode *state = qm__edit_child(status, "node_state", "uname", s->name);
-
-        QM_EACH (a, s->history)
-            if (is_finished(cib, s->name, a, &unused))
-                qm__walk_drop(qm__walk_find(state, "lrm_rsc_op", a->id));
-    }
+    qm__history_drop(cib, is_removable, d);
 }
 
 bool
 qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
                                GError **error)
 {
-    g_autoptr(GPtrArray) keys = g_ptr_array_new_with_free_func(g_free);
-    sequel unused;
-
-    QM_EACH (s, cib->states)
-        QM_EACH (a, s->history)
-            if (is_finished(cib, s->name, a, &unused))
-                g_ptr_array_add(keys, g_strconcat(a->id, a->magic, NULL));
-    return qm__cib_remove_all("/cib/status//lrm_rsc_op",
-                              "@id, @transition-magic", keys, deadline, error);
+    return qm__history_remove(cib, is_removable, deadline, error);
 }

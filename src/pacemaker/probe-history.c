@@ -2,11 +2,10 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "cib.h"
+#include "history-entries.h"
 #include "internal.h"
-#include "pacemaker/edit/elements.h"
 #include "probe-history.h"
 #include "rest.h"
-#include "change.h"
 
 static bool
 found_running(const qm_cib_action *a)
@@ -40,33 +39,17 @@ void
 qm__probe_duplicates_drop(qm_draft *d)
 {
     g_autoptr(qm_cib) model = qm__draft_model(d);
-    const xmlNode *status = qm__walk_child(qm__draft_root(d), "status");
 
-    QM_EACH (s, model->states) {
-        xmlNode *element =
-            qm__edit_child(status, "node_state", "uname", s->name);
-
-        QM_EACH (a, s->history)
-            if (is_duplicate(model, s->name, a))
-                qm__walk_drop(qm__walk_find(element, "lrm_rsc_op", a->id));
-    }
+    qm__history_drop(model, is_duplicate, d);
 }
 
 bool
 qm__probe_duplicates_remove(int64_t deadline, GError **error)
 {
-    g_autoptr(GPtrArray) keys = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(deadline, &cib, error))
-        return false;
-    QM_EACH (s, cib->states)
-        QM_EACH (a, s->history)
-            if (is_duplicate(cib, s->name, a))
-                g_ptr_array_add(keys, g_strconcat(a->id, a->magic, NULL));
-    /* The magic differs for each result. */
-    return qm__cib_remove_all("/cib/status//lrm_rsc_op",
-                              "@id, @transition-magic", keys, deadline, error);
+    return qm__cib_load(deadline, &cib, error) &&
+           qm__history_remove(cib, is_duplicate, deadline, error);
 }
 
 bool
