@@ -27,6 +27,7 @@
 #include "engine/migrate/transport.h"
 #include "engine/state/worker.h"
 
+#define BREAK_MS     1000 /* until QEMU notices a broken stream */
 #define POLL_MS      50
 #define LOAD_AT_MOST (15 * QM_S)          /* libvirt gives a failed QEMU 10 s */
 #define SMALL        (UINT64_C(32) << 20) /* bytes in use */
@@ -65,6 +66,16 @@ discard_stream(const qm_save *s)
         (void) poll(&p, 1, POLL_MS);
 }
 
+/* An abort that arrives while QEMU 7.2 is pausing the guest also leaves its
+ * disks inactive.  So the broken stream gets its chance first. */
+static bool
+ends_by_itself(const qm_save *s)
+{
+    struct pollfd p = {.fd = qm__vm_job_fd(s->job), .events = POLLIN};
+
+    return poll(&p, 1, BREAK_MS) > 0;
+}
+
 void
 qm__save_abort(qm_save *s, GError **why)
 {
@@ -78,7 +89,8 @@ qm__save_abort(qm_save *s, GError **why)
         discard_stream(s);
     /* A broken stream ends the save; an abort alone waits for a reader. */
     qm__fifo_close(s->fifo);
-    qm__vm_job_abort(s->job);
+    if (s->e->paused_at != 0 || !ends_by_itself(s))
+        qm__vm_job_abort(s->job);
     if (!qm__vm_job_wait(s->job, qm__engine_call(s->e, s->e->t.end), &also) &&
         why != NULL && g_error_matches(*why, QM_ERROR, QM_ERROR_IO))
         g_prefix_error(why, "%s; ", also->message);
