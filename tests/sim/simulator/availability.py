@@ -80,7 +80,8 @@ class Availability:
                 yield 1
                 if self.copies(vm):
                     return
-                if not (self.could_run(vm) and is_undisturbed()):
+                if (not (self.could_run(vm) and is_undisturbed()) or
+                        self.awaits_capacity()):
                     since = self.kernel.now
             raise Failure(f"{vm} does not fail over for {FAILOVER_BEGINS} s")
         if self.active and not self.mixed:
@@ -114,13 +115,16 @@ class Availability:
         return (node.up and not node.cut and
                 self.world.libvirt[node.name].state == "start")
 
+    def counts_capacity(self):
+        return self.cib.root.xpath(
+            "//nvpair[@name='placement-strategy' and @value!='default']")
+
     def has_capacity(self, node, *vms):
         def use(owner):
             return collections.Counter({
                 pair.get("name"): int(pair.get("value"))
                 for pair in self.cib.root.xpath(f"//{owner}/utilization/*")})
-        if not self.cib.root.xpath("//nvpair[@name='placement-strategy' and "
-                                   "@value!='default']"):
+        if not self.counts_capacity():
             return True
         guests = {*vms, *(qemu.name for qemu in
                           self.world.libvirt[node.name].active.values())}
@@ -168,7 +172,19 @@ class Availability:
     def awaits_fencing(self, node):
         """The stops of a node that shuts down cannot be postponed."""
         return (self.is_unclean(node) and not self.world.controller.fencing and
-                not any(map(self.is_leaving, self.world.nodes.values())))
+                not any(map(self.is_leaving, self.world.nodes.values())) and
+                not self.awaits_capacity())
+
+    def awaits_capacity(self):
+        """The VMs that are down fit only when a running one has left."""
+        live = [node for node in self.world.nodes.values() if self.works(node)]
+        executors = self.world.controller.executors
+        down = [vm for vm in self.world.vms
+                if self.is_wanted(vm) and not self.copies(vm)]
+        return (self.counts_capacity() and
+                any(executors[node.name].busy & {*self.world.vms}
+                    for node in live) and
+                not self.fit_together(down, live))
 
     def strands_a_guest(self, node):
         guests = [q.guest for q in
@@ -181,7 +197,6 @@ class Availability:
                 self.fit_together([g.name for g in guests], others))
 
     def fit_together(self, vms, nodes):
-        """Fencing a node powers all its guests off, so each needs a place."""
         arrivals = {node: [] for node in nodes}
         for vm in vms:
             node = next((n for n in nodes if self.could_host(n, vm) and
