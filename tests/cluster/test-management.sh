@@ -77,7 +77,8 @@ lost_name() {
     cluster_idle
     vm_same_boot db
     has_not_failed db
-    ends n1 0 quickmig move db n2
+    say "a node that has never resolved it cannot take the VM"
+    ends n1 4 quickmig move db n2
     vm_same_boot db
 }
 
