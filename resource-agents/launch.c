@@ -29,6 +29,14 @@ typedef union {
 
 static int requester = -1; /* the connection of a launched process */
 
+uint64_t
+qm__mount_namespace(void)
+{
+    struct stat st;
+
+    return stat("/proc/self/ns/mnt", &st) == 0 ? st.st_ino : 0;
+}
+
 bool
 qm__launch_address(struct sockaddr_un *ret)
 {
@@ -93,7 +101,9 @@ int
 qm__launch(const char *what, int signal, char *const *environment,
            const int fds[QM_LAUNCH_FDS], pid_t *ret_pid)
 {
-    qm_launch_order order = {.umask = current_umask(), .signal = signal};
+    qm_launch_order order = {.mounts = qm__mount_namespace(),
+                             .umask = current_umask(),
+                             .signal = signal};
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
     struct sockaddr_un address;
 

@@ -27,7 +27,8 @@
 #define QM_LAUNCH_FDS    3
 
 typedef struct {
-    char what[32]; /* an action, or a role's option */
+    char what[32];   /* an action, or a role's option */
+    uint64_t mounts; /* qm__mount_namespace() of the requester */
     uint32_t umask;
     /* Sent when the requester closes the connection or dies; 0: none.  SIGKILL
      * goes to the child's process group, as that of Pacemaker's timeout does.
@@ -35,6 +36,8 @@ typedef struct {
     int32_t signal;
 } qm_launch_order;
 
+/* Identifies that of this process; 0: unknown. */
+uint64_t qm__mount_namespace(void);
 /* False: the path is too long. */
 bool qm__launch_address(struct sockaddr_un *ret);
 

@@ -38,6 +38,14 @@ is_replaced(void)
     return stat("/proc/self/exe", &st) < 0 || st.st_nlink == 0;
 }
 
+/* quickmigd.service is a sandbox, in which only monitors are known to work. */
+static bool
+suits(const qm_launch_order *order)
+{
+    return g_str_equal(order->what, "monitor") ||
+           order->mounts == qm__mount_namespace();
+}
+
 /* Monitors are frequent, so they skip the libraries' destructors. */
 static _Noreturn void
 run_action(const char *action)
@@ -73,7 +81,8 @@ attend(int connection, size_t title)
     qm_launch_order order;
 
     (void) signal(SIGCHLD, SIG_DFL);
-    if (is_replaced() || !qm__launch_receive(connection, &order))
+    if (is_replaced() || !qm__launch_receive(connection, &order) ||
+        !suits(&order))
         _exit(EXIT_FAILURE);
     role = qm__role_find(order.what);
     qm__title_set(title, role != NULL ? "qm" : "VirtualMachine",

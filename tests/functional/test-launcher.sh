@@ -90,6 +90,7 @@ grep -q 'VirtualMachine\[.* vm1: error' /run/log || fail "nothing in the log"
 step "an action that Pacemaker has scheduled"
 SCHEDULED=(OCF_RESKEY_CRM_meta_on_node=n1 OCF_RESKEY_vault=)
 expect_exit 5 env "${SCHEDULED[@]}" "$FRONT" start
+expect_exit $OWN unshare --mount env "${SCHEDULED[@]}" "$FRONT" start
 
 step "health checks, and actions that are run by hand, stay with their caller"
 expect_exit $OWN "$FRONT" start
