@@ -20,14 +20,16 @@
 #define SOCKET      "launcher.sock" /* in the runtime directory */
 #define TEXT_MAX    65536           /* bytes of an environment */
 #define STRINGS_MAX 4096
+#define FDS         (QM_LAUNCH_FDS + 1)
 #define PATIENCE_S  1
 
 typedef union {
     struct cmsghdr header;
-    char space[CMSG_SPACE(QM_LAUNCH_FDS * sizeof(int))];
+    char space[CMSG_SPACE(FDS * sizeof(int))];
 } descriptors;
 
-static int requester = -1; /* the connection of a launched process */
+/* Of a launched process. */
+static int requester = -1, lifeline = -1;
 
 uint64_t
 qm__mount_namespace(void)
@@ -92,33 +94,51 @@ send_order(int fd, qm_launch_order *order, char *const *environment,
     }
     control.header.cmsg_level = SOL_SOCKET;
     control.header.cmsg_type = SCM_RIGHTS;
-    control.header.cmsg_len = CMSG_LEN(QM_LAUNCH_FDS * sizeof *fds);
-    memcpy(CMSG_DATA(&control.header), fds, QM_LAUNCH_FDS * sizeof *fds);
+    control.header.cmsg_len = CMSG_LEN(FDS * sizeof *fds);
+    memcpy(CMSG_DATA(&control.header), fds, FDS * sizeof *fds);
     return sendmsg(fd, &message, MSG_NOSIGNAL) > 0;
 }
 
-int
+static bool
+request(int fd, qm_launch_order *order, char *const *environment,
+        const int *fds, pid_t *ret_pid)
+{
+    struct sockaddr_un address;
+
+    return qm__launch_address(&address) && limit_waits(fd, PATIENCE_S) &&
+           connect(fd, (struct sockaddr *) &address, sizeof address) == 0 &&
+           send_order(fd, order, environment, fds) &&
+           recv(fd, ret_pid, sizeof *ret_pid, 0) == sizeof *ret_pid &&
+           limit_waits(fd, 0) && send(fd, "", 1, MSG_NOSIGNAL) == 1;
+}
+
+bool
 qm__launch(const char *what, int signal, char *const *environment,
-           const int fds[QM_LAUNCH_FDS], pid_t *ret_pid)
+           const int fds[QM_LAUNCH_FDS], qm_launched *ret)
 {
     qm_launch_order order = {.mounts = qm__mount_namespace(),
                              .umask = current_umask(),
                              .signal = signal};
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-    struct sockaddr_un address;
+    int ends[2], fd;
+    pid_t pid;
+    bool ok;
 
-    if (fd < 0)
-        return -1;
-    if (snprintf(order.what, sizeof order.what, "%s", what) <
-            (int) sizeof order.what &&
-        qm__launch_address(&address) && limit_waits(fd, PATIENCE_S) &&
-        connect(fd, (struct sockaddr *) &address, sizeof address) == 0 &&
-        send_order(fd, &order, environment, fds) &&
-        recv(fd, ret_pid, sizeof *ret_pid, 0) == sizeof *ret_pid &&
-        limit_waits(fd, 0) && send(fd, "", 1, MSG_NOSIGNAL) == 1)
-        return fd;
-    (void) close(fd);
-    return -1;
+    if (snprintf(order.what, sizeof order.what, "%s", what) >=
+            (int) sizeof order.what ||
+        pipe2(ends, O_CLOEXEC) < 0)
+        return false;
+    fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    ok = fd >= 0 && request(fd, &order, environment,
+                            (int[FDS]){fds[0], fds[1], fds[2], ends[0]}, &pid);
+    (void) close(ends[0]);
+    if (ok) {
+        *ret = (qm_launched){pid, fd, ends[1]};
+        return true;
+    }
+    (void) close(ends[1]);
+    if (fd >= 0)
+        (void) close(fd);
+    return false;
 }
 
 int
@@ -134,7 +154,7 @@ qm__launch_result(int connection)
 static bool
 take_descriptors(const descriptors *control)
 {
-    int fds[QM_LAUNCH_FDS];
+    int fds[FDS];
 
     if (control->header.cmsg_type != SCM_RIGHTS ||
         control->header.cmsg_len != CMSG_LEN(sizeof fds))
@@ -145,6 +165,7 @@ take_descriptors(const descriptors *control)
             return false;
         (void) close(fds[i]);
     }
+    lifeline = fds[QM_LAUNCH_FDS];
     return true;
 }
 
@@ -176,7 +197,7 @@ qm__launch_receive(int connection, qm_launch_order *ret)
                              .msg_control = &control,
                              .msg_controllen = sizeof control};
     ssize_t n = limit_waits(connection, PATIENCE_S)
-                    ? recvmsg(connection, &message, 0)
+                    ? recvmsg(connection, &message, MSG_CMSG_CLOEXEC)
                     : -1;
 
     if (n < (ssize_t) sizeof *ret ||
@@ -189,7 +210,8 @@ qm__launch_receive(int connection, qm_launch_order *ret)
 }
 
 /* The kernel sends it, so it also reaches a process that is stopped or hangs.
- */
+ * Data would raise it, too, even just after they were read.  So this cannot be
+ * the connection. */
 static bool
 signal_on_hangup(int fd, int signal)
 {
@@ -210,7 +232,7 @@ qm__launch_begin(int connection, const qm_launch_order *order)
     return setsid() == self && limit_waits(connection, 0) &&
            send(connection, &self, sizeof self, MSG_NOSIGNAL) == sizeof self &&
            recv(connection, &begin, 1, 0) == 1 &&
-           (order->signal == 0 || signal_on_hangup(connection, order->signal));
+           (order->signal == 0 || signal_on_hangup(lifeline, order->signal));
 }
 
 bool

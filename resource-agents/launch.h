@@ -7,7 +7,8 @@
  * Requests to quickmigd's launcher (src/node/launcher.c), which forks an action
  * of the agent or a role of quickmigd.  These are the messages on its
  * SOCK_SEQPACKET socket:
- *   requester -> child  qm_launch_order, the environment, descriptors 0 to 2
+ *   requester -> child  qm_launch_order, the environment, descriptors 0 to 2,
+ *                       and a pipe that ends with the requester
  *   child -> requester  its process ID
  *   requester -> child  one byte: begin
  *   child -> requester  one byte: the exit code; none if it is killed
@@ -30,9 +31,8 @@ typedef struct {
     char what[32];   /* an action, or a role's option */
     uint64_t mounts; /* qm__mount_namespace() of the requester */
     uint32_t umask;
-    /* Sent when the requester closes the connection or dies; 0: none.  SIGKILL
-     * goes to the child's process group, as that of Pacemaker's timeout does.
-     */
+    /* Sent when the requester closes that pipe or dies; 0: none.  SIGKILL goes
+     * to the child's process group, as that of Pacemaker's timeout does. */
     int32_t signal;
 } qm_launch_order;
 
@@ -41,10 +41,15 @@ uint64_t qm__mount_namespace(void);
 /* False: the path is too long. */
 bool qm__launch_address(struct sockaddr_un *ret);
 
-/* Returns the connection, or -1: nothing was started, and nothing will be.
- * Waits for a second at each step. */
-int qm__launch(const char *what, int signal, char *const *environment,
-               const int fds[QM_LAUNCH_FDS], pid_t *ret_pid);
+typedef struct {
+    pid_t pid;
+    int connection, pipe; /* the caller closes both */
+} qm_launched;
+
+/* False: nothing was started, and nothing will be.  Waits for a second at each
+ * step. */
+bool qm__launch(const char *what, int signal, char *const *environment,
+                const int fds[QM_LAUNCH_FDS], qm_launched *ret);
 /* Waits until the child has ended, or sent its exit code.  -1: it was killed.
  */
 int qm__launch_result(int connection);

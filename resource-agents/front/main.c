@@ -48,18 +48,17 @@ static int
 launch(char **argv)
 {
     const int fds[QM_LAUNCH_FDS] = {0, 1, 2};
-    pid_t child;
-    int fd = qm__launch(argv[1], SIGKILL, environ, fds, &child), code;
+    qm_launched child;
+    int code;
 
-    if (fd < 0)
+    if (!qm__launch(argv[1], SIGKILL, environ, fds, &child))
         return -1;
     rename_self(argv[0]);
-    code = qm__launch_result(fd);
+    code = qm__launch_result(child.connection);
     if (code >= 0)
-        (void) qm__launch_result(fd);
+        (void) qm__launch_result(child.connection);
     else if (strcmp(argv[1], "monitor") != 0) /* that one can be repeated */
         (void) raise(SIGKILL);
-    (void) close(fd);
     return code;
 }
 

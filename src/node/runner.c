@@ -30,6 +30,7 @@ typedef struct {
     pid_t pid;
     qm_fd pidfd;      /* a launched process is not our child */
     qm_fd connection; /* -1: it was executed */
+    qm_fd pipe;       /* see qm_launched */
     qm_fd lifeline;   /* our end; -1: none */
     void (*ended)(int code, void *opaque);
     void *opaque;
@@ -40,7 +41,7 @@ static GList *running; /* process; none that is detached */
 static void
 process_free(process *p)
 {
-    const qm_fd fds[] = {p->pidfd, p->connection, p->lifeline};
+    const qm_fd fds[] = {p->pidfd, p->connection, p->pipe, p->lifeline};
 
     for (size_t i = 0; i < G_N_ELEMENTS(fds); i++)
         if (fds[i] >= 0)
@@ -86,15 +87,20 @@ launch(process *p, char **environment, const int *fds)
     static int64_t avoid_until;
     const qm_role_row *row = &qm__roles[p->role];
     int64_t began = qm__now();
+    qm_launched child;
 
     if (row->resident || !qm__passed(avoid_until))
         return false;
-    p->connection =
-        qm__launch(row->option, row->at_end, environment, fds, &p->pid);
-    if (p->connection < 0 && qm__passed(began + SLOW))
-        avoid_until = qm__deadline_in(AVOID);
-    if (p->connection < 0 || row->limit == 0)
-        return p->connection >= 0;
+    if (!qm__launch(row->option, row->at_end, environment, fds, &child)) {
+        if (qm__passed(began + SLOW))
+            avoid_until = qm__deadline_in(AVOID);
+        return false;
+    }
+    p->pid = child.pid;
+    p->connection = child.connection;
+    p->pipe = child.pipe;
+    if (row->limit == 0)
+        return true;
     /* This fails if it has ended already, and so has its connection. */
     p->pidfd = (int) syscall(SYS_pidfd_open, p->pid, 0);
     (void) g_unix_fd_add(p->pidfd >= 0 ? p->pidfd : p->connection,
@@ -182,7 +188,7 @@ qm__role_spawn(qm_role role, const qm_role_order *order)
     pid_t pid;
 
     order = order != NULL ? order : &none;
-    *p = (process){role, 0, -1, -1, -1, order->ended, order->opaque};
+    *p = (process){role, 0, -1, -1, -1, -1, order->ended, order->opaque};
     if (row->limit > 0 && qm__role_count(role) >= row->limit)
         return 0;
     if (!start(p, order, &why)) {

@@ -92,6 +92,13 @@ SCHEDULED=(OCF_RESKEY_CRM_meta_on_node=n1 OCF_RESKEY_vault=)
 expect_exit 5 env "${SCHEDULED[@]}" "$FRONT" start
 expect_exit $OWN unshare --mount env "${SCHEDULED[@]}" "$FRONT" start
 
+step "none is killed by its own handshake"
+for _ in {1..500}; do
+    code=0
+    env "${SCHEDULED[@]}" "$FRONT" start 2>/dev/null || code=$?
+    [[ $code -eq 5 || $code -eq $OWN ]] || fail "exit $code"
+done
+
 step "health checks, and actions that are run by hand, stay with their caller"
 expect_exit $OWN "$FRONT" start
 expect_exit $OWN env OCF_CHECK_LEVEL=10 "$FRONT" monitor
