@@ -96,6 +96,20 @@ interrupted_command_delays_no_failover(void **state)
     }
 }
 
+static void
+interrupted_command_is_retried_every_minute(void **state)
+{
+    qm_node_view node = {.now = T0, .idle = true};
+    qm_vm_view vm = {.abandoned = true, .wanted = true, .active = true};
+    int attempts = 0;
+
+    for (int s = 0; s < 640; s++, node.now += QM_S) {
+        decide(&node, &vm, NULL);
+        attempts += vm.changes == QM_DO_FINISH;
+    }
+    assert_int_equal(attempts, 10);
+}
+
 /* The VM migrates from second 30 to 100, and the DC is busy from 160 to 165. */
 static void
 move_is_finished_after_a_quiet_minute(void **state)
@@ -199,6 +213,7 @@ main(void)
         cmocka_unit_test(retries_wait),
         cmocka_unit_test(reboot_is_finished_after_its_stop),
         cmocka_unit_test(interrupted_command_delays_no_failover),
+        cmocka_unit_test(interrupted_command_is_retried_every_minute),
         cmocka_unit_test(move_is_finished_after_a_quiet_minute),
         cmocka_unit_test(failover_needs_every_condition),
         cmocka_unit_test(neighbors_leave_first),

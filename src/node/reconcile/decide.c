@@ -151,6 +151,13 @@ awaits_reboot_command(const qm_vm_view *vm)
     return vm->rebooting && vm->calm && (vm->wanted || !vm->active);
 }
 
+/* The VM may be unmanaged until then, so the delay stays short. */
+static bool
+may_finish(qm_backoff *b, bool urgent, int64_t now)
+{
+    return is_due(b, urgent, now) || age_of(b, now) >= RETRY_BLIND;
+}
+
 static void
 decide_leftovers(qm_node_view *node, qm_vm_view *vm)
 {
@@ -168,7 +175,7 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
         vm->changes |= QM_DO_RETRY_STOP;
     if (finish == 0) {
         operation->since = 0;
-    } else if (is_due(operation, urgent, node->now) && node->idle) {
+    } else if (may_finish(operation, urgent, node->now) && node->idle) {
         vm->changes |= finish;
         retried(operation, node->now);
     }
