@@ -221,7 +221,7 @@ qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
         p->size_flags = size_flags(p, params.uri, stop_action);
     }
     QM_EACH_IN (const char, text, lapses)
-        qm__op_warn(p->ctx, "%s: not converted: %s", p->before->id, text);
+        qm__op_warn(p->ctx, "%s: not converted: %s", p->plan->id, text);
     p->lapses = lapses->len > 0;
     p->plan->chosen = g_strv_builder_end(pairs);
     return true;
