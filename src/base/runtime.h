@@ -28,6 +28,7 @@
  *   turn/UUID          whose memory is copied, or waits for that; see queue.h
  *   stop-params/RESOURCE  see resource-agents/stop-params.c
  *   storage-wait/      see engine/outage/storage-wait.h
+ *   status*.xml        see pacemaker/status-cache.h
  *   reconcile/         see node/reconcile/memory.h
  *
  * All of it vanishes at a reboot, as do the processes it speaks of.

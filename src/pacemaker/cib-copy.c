@@ -13,6 +13,7 @@
 #include "base/timeouts.h"
 #include "cib-copy.h"
 #include "internal.h"
+#include "status-cache.h"
 
 /* Whoever changes the messages gives it another name. */
 #define SOCKET   "cib.sock"
@@ -34,6 +35,7 @@ qm__cib_copy_main(void)
     g_autofree char *path = socket_path();
     const char *argv[] = {qm__library_program(), "serve", path, NULL};
 
+    qm__status_cache_clear();
     (void) execv(argv[0], (char **) argv);
     qm__warning("cannot run %s: %s", argv[0], g_strerror(errno));
     return EXIT_FAILURE;
@@ -48,6 +50,7 @@ is_served(const char *const *request)
             return false;
     return geteuid() == 0 &&
            (qm__same(request[0], "select") ||
+            qm__same(request[0], "fence-history") ||
             (qm__same(request[0], "query") && request[1] == NULL));
 }
 

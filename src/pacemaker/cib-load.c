@@ -8,6 +8,7 @@
 #include "base/fail.h"
 #include "internal.h"
 #include "base/xml-walk.h"
+#include "status-cache.h"
 
 bool
 qm__cib_load(int64_t deadline, qm_cib **ret, GError **error)
@@ -105,8 +106,8 @@ failure_cause(const char *xml, char *err)
 
 /* crm_mon 2.1 also exits with 0, and prints no status, while Pacemaker starts
  * or the CIB manager does not answer.  That must not read as "nothing runs". */
-bool
-qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
+static bool
+run_crm_mon(bool brief, int64_t deadline, char **ret_xml, GError **error)
 {
     const char *const argv[] = {"crm_mon",
                                 "--one-shot",
@@ -114,14 +115,9 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
                                 "--inactive",
                                 brief ? "--include=none,nodes,resources" : NULL,
                                 NULL};
-    const char *key = brief ? "brief status" : "status";
-    g_autofree char *out = qm__read_cache_get(key), *err = NULL;
+    g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (out != NULL) {
-        *ret_xml = g_steal_pointer(&out);
-        return true;
-    }
     if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     if (code != 0 || strstr(out, "<nodes") == NULL) {
@@ -133,8 +129,27 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
             "is Pacemaker running on this node?",
             cause, code);
     }
-    qm__read_cache_put(key, out, (GBoxedCopyFunc) g_strdup, g_free);
     *ret_xml = g_steal_pointer(&out);
+    return true;
+}
+
+bool
+qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
+{
+    const char *key = brief ? "brief status" : "status";
+    g_autofree char *xml = qm__read_cache_get(key), *stamp = NULL;
+
+    if (xml == NULL) {
+        stamp = qm__status_cache_stamp(deadline);
+        xml = qm__status_cache_get(brief, stamp);
+        if (xml == NULL) {
+            if (!run_crm_mon(brief, deadline, &xml, error))
+                return false;
+            qm__status_cache_put(brief, stamp, xml);
+        }
+        qm__read_cache_put(key, xml, (GBoxedCopyFunc) g_strdup, g_free);
+    }
+    *ret_xml = g_steal_pointer(&xml);
     return true;
 }
 

@@ -106,6 +106,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/simulate/simulation.h \
 	src/pacemaker/stalled-recovery.c \
 	src/pacemaker/stalled-recovery.h \
+	src/pacemaker/status-cache.c \
+	src/pacemaker/status-cache.h \
 	src/pacemaker/stop-all.c \
 	src/pacemaker/stop-all.h \
 	src/pacemaker/tool.c \

@@ -263,6 +263,28 @@ cib_copy() {
     lab_wait_until 30 _copy_answers || die "it is not started again"
 }
 
+_status_without_crm_mon() {
+    on "$HERE" sh -c 'mkdir -p /run/broken && ln -sf /bin/false /run/broken/crm_mon &&
+        PATH=/run/broken:$PATH quickmig status vm1'
+}
+
+_status_is_kept() {
+    on "$HERE" quickmig status vm1 && _status_without_crm_mon
+}
+
+status_cache() {
+    say "--- crm_mon runs once for each version of the CIB"
+    lab_wait_until 30 _status_is_kept || die "crm_mon runs every time"
+    on "$HERE" crm_resource --resource vm1 --meta -p is-managed -v false
+    on "$HERE" quickmig status vm1 | grep -i 'unmanaged\|not manage' || die "an old status"
+    on "$HERE" crm_resource --resource vm1 --meta -d is-managed
+    on "$HERE" crm configure location dated vm1 rule 1: date lt 2000-01-01
+    cluster_idle
+    is_refused _status_is_kept || die "it is kept in spite of a date rule"
+    on "$HERE" crm configure delete dated
+    cluster_idle
+}
+
 # Its agent looks at the lock that the daemon takes.
 starts_often() {
     local i agent=/usr/lib/ocf/resource.d/quickmig/Node
@@ -293,6 +315,7 @@ HERE=$(vm_node vm1)
 monitors
 monitors_spare_the_vault
 cib_copy
+status_cache
 daemon_dies
 with_all no_false_alarm
 with_all monitor_is_first
