@@ -261,30 +261,12 @@ qm__do_migrate_from(qm_agent *a)
                        qm__hung_migrate_from, NULL);
 }
 
-/* Whoever asked for this move may have said how; it is a wish like any other,
- * and not worth a failure. */
-static void
-ask_for_mode(qm_agent *a)
-{
-    g_autofree char *mode = NULL;
-    g_autoptr(GError) why = NULL;
-    qm_mode parsed;
-
-    if (!qm__cluster_get_mode(a->resource, qm__deadline_in(QM_S), &mode, &why))
-        qm__warning("%s: cannot read which mode quickmig move asked for, using "
-                    "the resource's: %s",
-                    a->resource, why->message);
-    else if (qm__mode_parse(mode, &parsed))
-        qm__engine_set_mode(a->engine, parsed);
-}
-
 static bool
 migrate_to_step(qm_agent *a, GError **error)
 {
     if (a->migrate_target == NULL)
         return qm__fail(error, QM_ERROR_INVALID,
                         "OCF_RESKEY_CRM_meta_migrate_target is not set");
-    ask_for_mode(a);
     return qm__engine_migrate_to(a->engine, a->migrate_target, error);
 }
 

@@ -38,6 +38,7 @@ typedef struct {
     const char *input;          /* NULL: none */
     char **environment;         /* NULL: ours, and our directory */
     GSpawnChildSetupFunc setup; /* may be NULL */
+    const char *hidden;         /* a variable that it does not get, or NULL */
 } program;
 
 /* One read; at the end, or when there is too much, closes. */
@@ -138,8 +139,11 @@ need_exit_codes(void)
 /* Unlike GLib's fork(), this neither copies the page tables nor stops the
  * caller's other threads.  @fds: its descriptors 0 to 2.  Returns an errno. */
 static int
-spawn_plain(const char *const *argv, const int fds[3], pid_t *ret_pid)
+spawn_plain(const program *p, const int fds[3], pid_t *ret_pid)
 {
+    g_auto(GStrv) reduced = p->hidden != NULL
+                                ? g_environ_unsetenv(g_get_environ(), p->hidden)
+                                : NULL;
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     sigset_t defaults;
@@ -158,8 +162,9 @@ spawn_plain(const char *const *argv, const int fds[3], pid_t *ret_pid)
     if (code == 0)
         code = posix_spawn_file_actions_addclosefrom_np(&files, 3);
     if (code == 0)
-        code = posix_spawnp(ret_pid, argv[0], &files, &attributes,
-                            (char *const *) argv, environ);
+        code = posix_spawnp(ret_pid, p->argv[0], &files, &attributes,
+                            (char *const *) p->argv,
+                            reduced != NULL ? reduced : environ);
     (void) posix_spawnattr_destroy(&attributes);
     (void) posix_spawn_file_actions_destroy(&files);
     return code;
@@ -172,7 +177,7 @@ spawn(const program *p, const int fds[3], pid_t *ret_pid, GError **error)
     int code = 0;
 
     if (p->setup == NULL && p->environment == NULL)
-        code = spawn_plain(p->argv, fds, ret_pid);
+        code = spawn_plain(p, fds, ret_pid);
     else if (!g_spawn_async_with_fds(
                  p->environment != NULL ? "/" : NULL, (char **) p->argv,
                  p->environment,
@@ -257,6 +262,15 @@ run(const program *p, int64_t deadline, int *ret_exit, char **ret_out,
             *ret = text;
     }
     return ok;
+}
+
+bool
+qm__spawn_without(const char *variable, const char *const *argv,
+                  int64_t deadline, int *ret_exit, char **ret_out,
+                  char **ret_err, GError **error)
+{
+    return run(&(program){.argv = argv, .hidden = variable}, deadline, ret_exit,
+               ret_out, ret_err, error);
 }
 
 bool

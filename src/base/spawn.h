@@ -21,8 +21,12 @@ bool qm__spawn(const char *const *argv, int64_t deadline, int *ret_exit,
 bool
 qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
               int *ret_exit, char **ret_out, char **ret_err, GError **error);
-/* The same as a daemon would: in "/", with only @environment.  @argv[0] is a
- * path. */
+/* qm__spawn() without that environment variable. */
+bool qm__spawn_without(const char *variable, const char *const *argv,
+                       int64_t deadline, int *ret_exit, char **ret_out,
+                       char **ret_err, GError **error);
+/* qm__spawn_fed() as a daemon would: in "/", with only @environment.  @argv[0]
+ * is a path. */
 bool qm__spawn_in(char **environment, const char *const *argv,
                   const char *input, int64_t deadline, int *ret_exit,
                   char **ret_out, char **ret_err, GError **error);

@@ -261,11 +261,13 @@ qm__roles_begin(void)
     (void) g_timeout_add_seconds(RESTART_S, start_residents, NULL);
 }
 
+/* A resident process serves the daemon's last requests, and gets its signal
+ * from the kernel. */
 void
 qm__roles_end(void)
 {
     for (qm_role role = 0; role < QM_ROLE_COUNT; role++)
-        if (qm__roles[role].at_end != 0)
+        if (qm__roles[role].at_end != 0 && !qm__roles[role].resident)
             qm__role_signal(role, 0, qm__roles[role].at_end);
 }
 

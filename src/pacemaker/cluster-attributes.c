@@ -142,16 +142,11 @@ qm__attribute_hosts(const char *xml, GHashTable **ret_hosts, GError **error)
     return true;
 }
 
-/* With what Pacemaker tells an agent, and so quickmigd, of its node, "all" is
- * this node only. */
 bool
 qm__cluster_get_told(const char *name, int64_t deadline, GHashTable **ret_hosts,
                      GError **error)
 {
-    const char *argv[] = {"env",
-                          "-u",
-                          "OCF_RESKEY_CRM_meta_on_node",
-                          "attrd_updater",
+    const char *argv[] = {"attrd_updater",
                           "--output-as=xml",
                           "--query",
                           "--all",

@@ -20,6 +20,7 @@
 #include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "fence-watch.h"
 #include "internal.h"
 
 #define BOOT   "boot"
@@ -79,17 +80,37 @@ store(const char *node, GKeyFile *file, GError **error)
                     why != NULL ? why->message : g_strerror(errno));
 }
 
-/* "BOOT@TIME", as the node publishes it. */
+/* @value: "BOOT@TIME", as the node publishes it; may be NULL. */
 static bool
-note_boot(const char *node, const char *value, GError **error)
+is_new_boot(GKeyFile *file, const char *value)
 {
-    g_autoptr(GKeyFile) file = load(node);
     g_autofree char *noted = g_key_file_get_string(file, BOOT, ID, NULL);
     uint8_t boot[QM_UUID_LEN];
     int64_t time_us;
 
-    if (!qm__boot_value_parse(value, boot, &time_us) ||
-        g_strcmp0(noted, value) == 0)
+    return value != NULL && qm__boot_value_parse(value, boot, &time_us) &&
+           g_strcmp0(noted, value) != 0;
+}
+
+bool
+qm__cib_has_new_boot(const qm_cib *cib)
+{
+    QM_EACH (n, cib->states) {
+        g_autoptr(GKeyFile) file = load(n->name);
+
+        if (is_new_boot(file,
+                        qm__cib_transient(cib, n->name, QM_ATTRIBUTE_BOOT)))
+            return true;
+    }
+    return false;
+}
+
+static bool
+note_boot(const char *node, const char *value, GError **error)
+{
+    g_autoptr(GKeyFile) file = load(node);
+
+    if (!is_new_boot(file, value))
         return true;
     g_key_file_set_string(file, BOOT, ID, value);
     return store(node, file, error);
@@ -106,7 +127,7 @@ qm__cluster_note_boots(int64_t deadline, GError **error)
         return false;
     g_hash_table_iter_init(&i, boots);
     while (g_hash_table_iter_next(&i, &node, &value))
-        if (value != NULL && !note_boot(node, value, error))
+        if (!note_boot(node, value, error))
             return false;
     return true;
 }

@@ -8,7 +8,7 @@
  * Runs on its own thread, which waits for the fencer.  A missed event is in the
  * history or stays unknown; nothing else depends on it.  The fencer's source
  * has the higher priority, so a fencing is recorded before the boot ids are
- * polled again, and applies to the previous boot.
+ * read again, and applies to the previous boot.
  *
  * stonith_dispatch() would do without a main loop, but it spins for ever if the
  * fencer dies.
@@ -23,7 +23,6 @@
 
 #define FENCED     "st_notify_fence"      /* T_STONITH_NOTIFY_FENCE */
 #define LOST       "st_notify_disconnect" /* T_STONITH_NOTIFY_DISCONNECT */
-#define LOOK_S     30                     /* between polls of the boot ids */
 #define AGAIN      (2 * QM_S)             /* while there is no fencer */
 #define CALL_LIMIT (5 * QM_S)
 
@@ -53,13 +52,13 @@ on_lost(stonith_t *fencer, stonith_event_t *event)
 }
 
 static gboolean
-look(gpointer repeat)
+look(gpointer unused)
 {
     g_autoptr(GError) why = NULL;
 
     if (!qm__cluster_note_boots(qm__deadline_in(CALL_LIMIT), &why))
         qm__info("cannot record the nodes' boot IDs: %s", why->message);
-    return GPOINTER_TO_INT(repeat);
+    return G_SOURCE_REMOVE;
 }
 
 static bool
@@ -75,7 +74,6 @@ static gpointer
 watch(gpointer unused)
 {
     loop = g_main_loop_new(NULL, FALSE);
-    (void) g_timeout_add_seconds(LOOK_S, look, GINT_TO_POINTER(TRUE));
     for (;;) {
         stonith_t *fencer = stonith_api_new();
 
@@ -108,5 +106,5 @@ qm__fencing_watch(void)
 void
 qm__fencing_look(void)
 {
-    (void) g_idle_add(look, GINT_TO_POINTER(FALSE));
+    (void) g_idle_add(look, NULL);
 }

@@ -7,9 +7,13 @@
  * The listener for fencing events.
  */
 
+#include "pacemaker/model/cib-model.h"
+
 /* Starts it.  It takes GLib's default main context for itself. */
 void qm__fencing_watch(void);
-/* A node has joined: polls the boot ids now. */
+/* A node may have booted: reads the boot IDs. */
 void qm__fencing_look(void);
+/* cluster-noted.c: does @cib have a boot ID that is not recorded here? */
+bool qm__cib_has_new_boot(const qm_cib *cib);
 
 #endif

@@ -93,6 +93,10 @@ qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
 {
     if (!only_reads(argv))
         qm__read_cache_flush();
+    /* Else "all" is the node that Pacemaker has named to an agent. */
+    if (qm__same(argv[0], "attrd_updater") && g_strv_contains(argv, "--all"))
+        return qm__spawn_without("OCF_RESKEY_CRM_meta_on_node", argv, deadline,
+                                 ret_exit, ret_out, ret_err, error);
     return qm__spawn_fed(argv, input, deadline, ret_exit, ret_out, ret_err,
                          error);
 }

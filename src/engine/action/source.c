@@ -11,6 +11,7 @@
 #include <string.h>
 #include "base/crash.h"
 #include "base/fail.h"
+#include "base/log.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/migrate/refusal.h"
@@ -340,6 +341,21 @@ save_for(qm_engine *e, const qm_node *target, GError **error)
     return true;
 }
 
+/* quickmig move may have set one.  That is not worth a failure. */
+static void
+read_mode(qm_engine *e)
+{
+    g_autofree char *mode = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (qm__cluster_get_mode(e->resource, qm__deadline_in(QM_S), &mode, &why))
+        (void) qm__mode_parse(mode, &e->params.mode); /* if there is one */
+    else
+        qm__warning("%s: cannot read which mode quickmig move asked for, using "
+                    "the resource's: %s",
+                    e->resource, why->message);
+}
+
 static bool
 move_marked(qm_engine *e, const char *target, GError **error)
 {
@@ -353,6 +369,8 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return qm__engine_clear(e, e->t.end, error);
     if (!qm__cluster_node(e->cluster, target, &node, error))
         return false;
+    if (!e->precopy)
+        read_mode(e);
     may_begin = qm__refusal_check(e, target, &why);
     if (may_begin && preflight(e, &node, &why) && save_for(e, &node, &why)) {
         qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);

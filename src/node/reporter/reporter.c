@@ -108,6 +108,8 @@ read_cib(reporter *r)
     qm__role_restart_timeout();
     if (cib == NULL)
         return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    if (qm__cib_has_new_boot(cib))
+        qm__fencing_look();
     if (qm__mesh_configure(r->replica.mesh, cib) || !r->has_key)
         r->replica.announce_at = 0;
     if (!r->has_key)

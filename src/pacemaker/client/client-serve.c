@@ -2,9 +2,10 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * quickmig-pcmk serve: keeps a copy of the CIB current from Pacemaker's diffs,
- * and answers "query" and "select" from it.  A request is one message with its
- * words; the reply is one byte with a file that holds the output.  Any failure
- * closes the connection, and the caller asks Pacemaker itself.
+ * and answers "query" and "select" from it.  A child passes "fence-history" on
+ * to the fencer.  A request is one message with its words; the reply is one
+ * byte with a file that holds the output.  Any failure closes the connection,
+ * and the caller asks Pacemaker itself.
  *
  * Invariant: an answer is never older than its request.  The CIB manager is
  * asked for its version each time, and a copy that does not reach exactly that
@@ -12,6 +13,7 @@
  */
 #include "config.h"
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -27,6 +29,7 @@
 
 #define BACKLOG     64
 #define REQUEST_MAX 16384 /* bytes */
+#define CHILD_S     2     /* its caller has given up by then */
 
 typedef struct {
     gint64 part[3];
@@ -237,6 +240,22 @@ reply(int connection, int file)
         (void) sendmsg(connection, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
+/* The fencer may hang.  The child does not use its parent's connections. */
+static void
+ask_fencer(int connection, char **args)
+{
+    int file;
+
+    if (fork() != 0)
+        return;
+    (void) alarm(CHILD_S);
+    file = memfd_create("answer", MFD_CLOEXEC);
+    if (file >= 0 && dup2(file, STDOUT_FILENO) >= 0 &&
+        client_fence_history(args) == pcmk_rc_ok && fflush(stdout) == 0)
+        reply(connection, file);
+    _exit(CRM_EX_OK);
+}
+
 static void
 answer(int connection, char **words)
 {
@@ -253,6 +272,8 @@ answer(int connection, char **words)
         reply(connection, file);
         if (file >= 0)
             (void) close(file);
+    } else if (count == 2 && strcmp(words[0], "fence-history") == 0) {
+        ask_fencer(connection, words + 1);
     }
 }
 
@@ -326,7 +347,8 @@ client_serve(char **args)
 {
     int rc;
 
-    (void) umask(077); /* the libraries have changed it */
+    (void) umask(077);               /* the libraries have changed it */
+    (void) signal(SIGCHLD, SIG_IGN); /* nobody waits for its children */
     copy.cib = cib_new();
     if (copy.cib == NULL)
         return ENOMEM;
