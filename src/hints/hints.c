@@ -269,6 +269,14 @@ qm__hints_changed(const uint8_t *uuid, const char *name, const char *resource)
 }
 
 void
+qm__hints_loss(void)
+{
+    static const uint8_t no_vm[QM_UUID_LEN];
+
+    announce(&(qm_message){.kind = QM_MESSAGE_LOSS}, no_vm, "", "");
+}
+
+void
 qm__hints_ask_to_finish(uint32_t source, const uint8_t *uuid, const char *name,
                         const char *resource)
 {

@@ -50,6 +50,8 @@ const qm_job *qm__hints_other(const qm_hints *h, int64_t *ret_age);
  * was changed, and not by an action of Pacemaker's.  Nobody depends on it. */
 void
 qm__hints_changed(const uint8_t *uuid, const char *name, const char *resource);
+/* Makes the other nodes read the reports of lost storage now. */
+void qm__hints_loss(void);
 /* For quickmigd on node @source: see qm__engine_finish_switchover(). */
 void qm__hints_ask_to_finish(uint32_t source, const uint8_t *uuid,
                              const char *name, const char *resource);

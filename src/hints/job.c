@@ -34,7 +34,7 @@ static const char *const kind_names[] = {
     [QM_MESSAGE_EXAMINES] = "examines", [QM_MESSAGE_VERIFY] = "verify",
     [QM_MESSAGE_VERIFIES] = "verifies", [QM_MESSAGE_MEASURE] = "measure",
     [QM_MESSAGE_MEASURED] = "measured", [QM_MESSAGE_FINISH] = "finish",
-    [QM_MESSAGE_TRY_POOL] = "try-pool",
+    [QM_MESSAGE_TRY_POOL] = "try-pool", [QM_MESSAGE_LOSS] = "loss",
 };
 
 static const char *const side_names[] = {

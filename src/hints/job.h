@@ -145,6 +145,8 @@ typedef enum {
                             interrupted direct migration of job.resource */
     QM_MESSAGE_TRY_POOL, /* anybody: job.target is to try the vault pool
                             job.resource; time.question */
+    QM_MESSAGE_LOSS, /* quickmigd: its report of lost storage is not empty any
+                        more */
     QM_MESSAGE_COUNT
 } qm_message_kind;
 

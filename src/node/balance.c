@@ -7,15 +7,14 @@
  * last time, so that VMs do not wander about.
  */
 #include "config.h"
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <glib/gstdio.h>
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "node.h"
-#include "ops/placement/rebalance.h"
+#include "node/reconcile/reconcile.h"
+#include "rating/balance.h"
 #include "survey-publish.h"
-#include "terminal/terminal.h"
 
 #define UNEVEN (5 * 60 * QM_S)  /* for so long */
 #define PAUSE  (30 * 60 * QM_S) /* after the last time */
@@ -50,29 +49,6 @@ is_my_turn(const qm_spread *s, const qm_told *told, const char *self)
     return false;
 }
 
-static void
-on_ended(void *opaque, const qm_move_result *result, const GError *error)
-{
-    if (error != NULL)
-        qm__info("balance: %s", error->message);
-}
-
-int
-qm__balance_main(void)
-{
-    const qm_balance_request request = {.batch.each.ended = on_ended};
-    cli_options o = {
-        .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
-    g_auto(qm_balance_result) result = {0};
-    g_autoptr(GError) why = NULL;
-
-    cli_connect_terminal(&o); /* so that SIGTERM cancels the migrations */
-    if (qm__op_balance(&o.op, &request, &result, &why))
-        return EXIT_SUCCESS;
-    qm__info("balance: %s", why->message);
-    return EXIT_FAILURE;
-}
-
 void
 survey_balance(const survey *s)
 {
@@ -96,5 +72,5 @@ survey_balance(const survey *s)
     (void) g_unlink(uneven); /* at worst it goes on counting */
     qm__notice("the nodes' load is uneven: moving up to %u VMs",
                plan->shifts->len);
-    (void) qm__role_spawn(QM_ROLE_BALANCE, NULL);
+    qm__migrations_request(QM_BALANCING);
 }

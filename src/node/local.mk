@@ -48,6 +48,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/reconcile/loss-report.c \
 	src/node/reconcile/memory.c \
 	src/node/reconcile/memory.h \
+	src/node/reconcile/migrations.c \
 	src/node/reconcile/observe.c \
 	src/node/reconcile/pass.h \
 	src/node/reconcile/reconcile.c \

@@ -81,6 +81,8 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__requests_handle(n->self, &m);
         if (m.kind == QM_MESSAGE_PROGRESS)
             qm__rush_note(QM_RUSH_TIME);
+        if (m.kind == QM_MESSAGE_LOSS)
+            qm__reconcile_request();
         if (m.kind == QM_MESSAGE_CHANGED) {
             qm__definitions_expire(m.job.uuid);
             qm__idle_copies_expire(m.job.uuid);

@@ -42,15 +42,14 @@ bool qm__uplinks_poll(char **phases);
 
 /* --- survey-evacuate.c --- */
 
-/* What `quickmigd --evacuate` does; see there. */
-int qm__evacuate_main(void);
+/* The VMs that are to leave this node; NULL: none. */
+GStrv qm__evacuation_vms(void);
+/* NULL: it does not have to leave, or has left. */
+GStrv qm__evacuation_destinations(const char *resource);
+/* If it is still here: that delays the next attempt. */
+void qm__evacuation_count_failure(const char *resource);
 /* No further migration begins. */
 void qm__evacuate_end(void);
-
-/* --- balance.c --- */
-
-/* What `quickmigd --balance` does: one automatic rebalancing. */
-int qm__balance_main(void);
 
 /* --- examine.c: for quickmig doctor --all --- */
 

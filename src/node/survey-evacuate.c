@@ -2,12 +2,9 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Protected networks: VMs whose uplink has failed migrate to a node that has
- * carrier.  Each survey writes who may go where to the file "evacuation";
- * `quickmigd --evacuate` works through it, and reads it again before each
- * migration, since the carrier may be back.
- *
- * Invariant: no guest is restarted and no other resource is stopped.  Each
- * migration is simulated first, which holds only if they run one at a time.
+ * carrier.  Each survey writes who may go where to the file "evacuation".  The
+ * reconciler's process reads it again before each migration, since the carrier
+ * may be back.
  */
 #include "config.h"
 #include <stdlib.h>
@@ -15,10 +12,9 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "node.h"
-#include "ops/move/move.h"
+#include "node/reconcile/reconcile.h"
 #include "rating/uplinks.h"
 #include "survey-publish.h"
-#include "terminal/terminal.h"
 #include "base/key-file.h"
 
 #define GROUP        "destinations"
@@ -118,13 +114,13 @@ survey_evacuate(const survey *s)
     if (!g_key_file_has_group(file, GROUP))
         qm__evacuate_end();
     else if (qm__store_key_file(path, file, &why))
-        (void) qm__role_spawn(QM_ROLE_EVACUATE, NULL);
+        qm__migrations_request(QM_EVACUATION);
     else
         qm__warning("%s: %s", qm__roles[QM_ROLE_EVACUATE].failure,
                     why->message);
 }
 
-/* --- the process --------------------------------------------------------- */
+/* --- for that process ---------------------------------------------------- */
 
 /* Empty: nobody has to leave. */
 static GKeyFile *
@@ -137,9 +133,16 @@ load(void)
     return file;
 }
 
-/* NULL: it does not have to leave, or has left. */
-static GStrv
-destinations_now(const char *resource)
+GStrv
+qm__evacuation_vms(void)
+{
+    g_autoptr(GKeyFile) file = load();
+
+    return g_key_file_get_keys(file, GROUP, NULL, NULL);
+}
+
+GStrv
+qm__evacuation_destinations(const char *resource)
 {
     g_autoptr(GKeyFile) file = load();
     g_autofree char *vault = NULL;
@@ -149,58 +152,12 @@ destinations_now(const char *resource)
                : NULL;
 }
 
-static void
-migrate(const qm_op_context *ctx, const char *vm, const char *node)
+void
+qm__evacuation_count_failure(const char *resource)
 {
-    const qm_move_request request = {
-        .vm = vm, .node = node, .only_migrate = true};
-    g_auto(GStrv) nodes = destinations_now(vm);
-    g_auto(qm_move_result) result = {0};
-    g_autoptr(GError) why = NULL;
-
-    if (nodes == NULL || !g_strv_contains((const char *const *) nodes, node) ||
-        qm__op_cancelled(ctx))
-        return;
-    qm__notice("%s: its network has no carrier on this node; migrating it to "
-               "%s",
-               vm, node);
-    if (!qm__op_move(ctx, &request, &result, &why))
-        qm__warning("%s: not migrated to %s: %s", vm, node, why->message);
-}
-
-static void
-count_failure(const char *resource)
-{
-    g_auto(GStrv) nodes = destinations_now(resource);
+    g_auto(GStrv) nodes = qm__evacuation_destinations(resource);
     g_autofree char *text = g_strdup_printf("%u", failures(resource) + 1);
 
     if (nodes != NULL)
         survey_write(survey_dir(), resource, ".stays", text);
-}
-
-int
-qm__evacuate_main(void)
-{
-    cli_options o = {
-        .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
-    g_autofree char *path = survey_file(survey_dir(), "evacuating", "");
-    g_autoptr(GKeyFile) file = load();
-    g_auto(GStrv) vms = g_key_file_get_keys(file, GROUP, NULL, NULL);
-    g_autoptr(qm_lock) lock = NULL;
-
-    if (vms == NULL ||
-        !qm__lock_take(path, "the evacuation", qm__now(), &lock, NULL))
-        return EXIT_SUCCESS;  /* the next survey starts another one */
-    cli_connect_terminal(&o); /* so that SIGTERM cancels the migration */
-    for (char **vm = vms; *vm != NULL; vm++) {
-        g_auto(GStrv) nodes = destinations_now(*vm);
-
-        for (guint i = 0; nodes != NULL && nodes[i] != NULL; i++)
-            migrate(&o.op, *vm, nodes[i]);
-    }
-    if (qm__op_cancelled(&o.op))
-        return EXIT_FAILURE;
-    for (char **vm = vms; *vm != NULL; vm++)
-        count_failure(*vm);
-    return EXIT_SUCCESS;
 }

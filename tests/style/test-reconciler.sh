@@ -13,9 +13,11 @@ CHANGES+='|resource_(set|unset|refresh|reprobe|fail)|failure_report|moves_finish
 CHANGES+='|failed_start_clear|own_fencing_request|probe_duplicates?_(remove|settle)|draft_commit'
 CHANGES+='|cib_(apply|patch|remove(_all)?)|stop_hold_(set|remove)|placement_(stop|clear|forgive)'
 CHANGES+='|attributes_write_ahead|draft_commit_if|temporary_(set|stop|end_orders|remove_expired)'
+CHANGES+='|op_(move(_all)?|balance|drain|undrain)|size_follow'
 grep -rlE --include='*.c' --exclude-dir=reconcile "\<qm__($CHANGES)\(" \
     src/node src/engine resource-agents | LC_ALL=C sort | diff -u /dev/fd/3 - 3<<'LIST'
 resource-agents/actions.c
 resource-agents/failed-monitor.c
 src/engine/action/postpone.c
+src/engine/definition/resource-size.c
 LIST

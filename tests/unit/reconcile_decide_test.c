@@ -205,6 +205,21 @@ one_node_is_fenced_at_a_time(void **state)
     }
 }
 
+static void
+only_balancing_waits_for_an_idle_cluster(void **state)
+{
+    const unsigned both = QM_EVACUATION | QM_BALANCING;
+    qm_node_view node = {.now = T0, .migrations = both};
+    qm_vm_view vm = {.resource = "web"};
+
+    decide(&node, &vm, NULL);
+    assert_int_equal(node.migrations, QM_EVACUATION);
+    assert_in_range(node.next_s, 1, 10);
+    node = (qm_node_view){.now = T0, .migrations = both, .idle = true};
+    decide(&node, &vm, NULL);
+    assert_int_equal(node.migrations, both);
+}
+
 int
 main(void)
 {
@@ -218,6 +233,7 @@ main(void)
         cmocka_unit_test(failover_needs_every_condition),
         cmocka_unit_test(neighbors_leave_first),
         cmocka_unit_test(one_node_is_fenced_at_a_time),
+        cmocka_unit_test(only_balancing_waits_for_an_idle_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -250,6 +250,7 @@ qm__pass_apply(qm_pass *p)
     start_checks(p);
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         apply_to(p, vm);
+    qm__migrations_take(p->node.migrations, true);
     end_moves(p);
     end_temporary(p);
     prune_history(p);

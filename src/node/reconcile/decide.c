@@ -11,10 +11,9 @@
 #include "base/each.h"
 #include "decide.h"
 
-#define PERIOD_S 30
-#define WATCH_S  10 /* while a VM is down */
-#define BUSY_S   4
-#define PROBE_S  2 /* until then, a change of parameters restarts the VM */
+#define WATCH_S 10 /* while a VM is down */
+#define BUSY_S  4
+#define PROBE_S 2 /* until then, a change of parameters restarts the VM */
 
 #define RETRY_SOON    (15 * QM_S) /* the cause seemed to be gone */
 #define RETRY_BLIND   (60 * QM_S)
@@ -308,10 +307,20 @@ decide_history(qm_node_view *node)
         again_in(node, 1);
 }
 
+/* A guest without a network cannot wait for an idle cluster. */
+static void
+decide_migrations(qm_node_view *node)
+{
+    if (node->idle || !(node->migrations & QM_BALANCING))
+        return;
+    node->migrations &= ~(unsigned) QM_BALANCING;
+    again_in(node, WATCH_S);
+}
+
 void
 qm__reconcile_decide(qm_node_view *node)
 {
-    node->next_s = PERIOD_S;
+    node->next_s = QM_RECONCILE_PERIOD_S;
     QM_EACH_IN (qm_vm_view, vm, node->vms) {
         vm->changes = 0;
         decide_start(node, vm);
@@ -320,6 +329,7 @@ qm__reconcile_decide(qm_node_view *node)
         decide_storage(node, vm);
     }
     decide_history(node);
+    decide_migrations(node);
     node->fence = next_fence(node);
     if (node->fence != QM_FENCE_NO)
         again_in(node, BUSY_S);

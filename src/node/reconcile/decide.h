@@ -10,6 +10,9 @@
 #include "base/timeouts.h"
 #include "memory.h"
 #include "pacemaker/migration-history.h"
+#include "reconcile.h"
+
+#define QM_RECONCILE_PERIOD_S 30 /* while all is well */
 
 #define QM_CHECK_VALID (40 * QM_S) /* a check of lost storage takes a while */
 
@@ -74,6 +77,7 @@ typedef struct {
     qm_fence fence;        /* of this node; updated by the decision */
     const char *waits_for; /* a VM that keeps it from being fenced; or NULL */
     bool prune_history;    /* remove the finished migrations */
+    unsigned migrations;   /* qm_migrations: requested; then, to be started */
     unsigned next_s;       /* until the next pass */
 } qm_node_view;
 

@@ -10,11 +10,15 @@
  *
  * The copied time dates an answer without synchronized clocks.  Older releases
  * do not answer, so they are never counted on.
+ *
+ * While all reports are empty, they are read once a minute.  A message
+ * announces the first word of one.
  */
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
 #include "base/each.h"
+#include "hints/hints.h"
 #include "pacemaker/cluster-attributes.h"
 #include "pacemaker/failover.h"
 #include "pass.h"
@@ -113,7 +117,7 @@ qm__loss_report_confirms(const qm_pass *p, const char *node,
 bool
 qm__loss_report_publish(const qm_pass *p, GError **error)
 {
-    const char *before = g_hash_table_lookup(p->reports, p->self.name);
+    const char *before = g_hash_table_lookup(p->reports, p->self.name) ?: EMPTY;
     g_autoptr(GString) report = g_string_new(EMPTY);
 
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms) {
@@ -126,9 +130,14 @@ qm__loss_report_publish(const qm_pass *p, GError **error)
     }
     if (p->node.fence != QM_FENCE_NO)
         g_string_append(report, FENCE);
-    return strcmp(report->str, before != NULL ? before : EMPTY) == 0 ||
-           qm__cluster_tell_private(ATTRIBUTE, report->str,
-                                    qm__deadline_in(QM_PASS_CALL), error);
+    if (strcmp(report->str, before) == 0)
+        return true;
+    if (!qm__cluster_tell_private(ATTRIBUTE, report->str,
+                                  qm__deadline_in(QM_PASS_CALL), error))
+        return false;
+    if (strcmp(before, EMPTY) == 0)
+        qm__hints_loss();
+    return true;
 }
 
 bool

@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Collects the facts for one pass, without libvirt or a vault.  While all is
- * well, that takes one read of the CIB and one of an attribute.
+ * well, that takes one read of the CIB, and of an attribute in every other
+ * pass.
  */
 #include "config.h"
 #include <uuid/uuid.h>
@@ -230,7 +231,7 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
         v->storage = (qm_access){0};
     return v->duplicate || v->postponed || v->abandoned || v->rebooting ||
            v->moving || v->suspect || v->failed != QM_FAILED_NOT ||
-           v->lost_elsewhere || (v->here && v->storage.loss != QM_LOSS_NONE);
+           (v->here && v->storage.loss != QM_LOSS_NONE);
 }
 
 static void
@@ -321,14 +322,21 @@ qm__pass_observe(qm_pass *p, GError **error)
             (void) need_vm(p, r->id);
     find_dead_workers(p);
     p->temporary = qm__temporary_list(p->cib);
-    if (!find_guests(p, hung != NULL, error) || !claim_arrivals(p, error) ||
-        !qm__loss_reports_read(p, error))
+    if (!find_guests(p, hung != NULL, error) || !claim_arrivals(p, error))
         return false;
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         busy |= observe_vm(p, vm);
+    if (p->routine && !busy)
+        p->reports = g_hash_table_new(g_str_hash, g_str_equal);
+    else if (!qm__loss_reports_read(p, error))
+        return false;
+    QM_EACH_IN (const qm_vm_view, v, p->node.vms)
+        busy |= v->lost_elsewhere;
     p->node.now = qm__now();
     p->node.history = qm__migration_history(p->cib, g_get_real_time() / QM_S);
-    busy |= p->node.history == QM_HISTORY_STALE;
+    p->node.migrations = qm__migrations_requested();
+    busy |= p->node.history == QM_HISTORY_STALE ||
+            (p->node.migrations & QM_BALANCING) != 0;
     if (!read_parameters(p, error))
         return false;
     if (!busy && p->temporary->len == 0 && p->node.fence == QM_FENCE_NO)

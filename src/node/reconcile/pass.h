@@ -28,7 +28,9 @@ typedef struct {
     GHashTable *reports;  /* of online nodes; see loss-report.c */
     GPtrArray *waits;     /* qm_storage_wait */
     GPtrArray *temporary; /* IDs of settings that expire */
-    unsigned strangers;   /* QEMUs that are no resources of ours */
+    bool routine; /* the last pass found all well, and nothing has asked for
+                     this one */
+    unsigned strangers; /* QEMUs that are no resources of ours */
 } qm_pass;
 
 /* observe.c */
@@ -48,6 +50,11 @@ bool qm__loss_report_confirms(const qm_pass *p, const char *node,
                               const char *resource);
 bool qm__loss_report_publish(const qm_pass *p, GError **error);
 bool qm__loss_report_withdraw(int64_t deadline, GError **error);
+
+/* migrations.c; the values are sets of qm_migrations. */
+unsigned qm__migrations_requested(void);
+/* Removes those requests, and may @start their processes. */
+void qm__migrations_take(unsigned kinds, bool start);
 
 /* host.c: the node's permanent attributes.  BUSY: a VM is migrating. */
 bool qm__host_attributes_reconcile(const qm_pass *p, GError **error);

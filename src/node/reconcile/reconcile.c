@@ -16,6 +16,7 @@
 #include "reconcile.h"
 #include "virt/health-report.h"
 
+#define ROUTINE "QM_ROUTINE_PASS" /* in its environment */
 #define POLL_MS 500
 #define AGAIN_S 5 /* after a pass that failed */
 /* An agent asks for a pass before Pacemaker has recorded its result. */
@@ -24,6 +25,7 @@
 
 static struct {
     int64_t due, follow_up;
+    bool routine; /* the next pass may be, or the running one is */
 } schedule = {.follow_up = INT64_MAX};
 
 static void
@@ -31,11 +33,15 @@ on_pass_ended(int code, void *unused)
 {
     if (code >= 0)
         schedule.due = qm__deadline_in(code * QM_S);
+    schedule.routine = code == QM_RECONCILE_PERIOD_S && !schedule.routine;
 }
 
 static gboolean
 poll_schedule(gpointer unused)
 {
+    static const char *const routine[] = {ROUTINE, "yes", NULL};
+    bool asked = true;
+
     if (qm__role_count(QM_ROLE_RECONCILE) > 0)
         return G_SOURCE_CONTINUE;
     /* A pass would compete with a worker whose guest is paused. */
@@ -46,11 +52,16 @@ poll_schedule(gpointer unused)
         schedule.follow_up = qm__deadline_in(FOLLOW_UP);
     else if (qm__passed(schedule.follow_up))
         schedule.follow_up = INT64_MAX;
-    else if (!qm__passed(schedule.due))
+    else if (qm__passed(schedule.due))
+        asked = false;
+    else
         return G_SOURCE_CONTINUE;
+    schedule.routine &= !asked;
     schedule.due = qm__deadline_in(AGAIN_S * QM_S);
-    (void) qm__role_spawn(QM_ROLE_RECONCILE,
-                          &(qm_role_order){.ended = on_pass_ended});
+    (void) qm__role_spawn(
+        QM_ROLE_RECONCILE,
+        &(qm_role_order){.settings = schedule.routine ? routine : NULL,
+                         .ended = on_pass_ended});
     return G_SOURCE_CONTINUE;
 }
 
@@ -59,6 +70,7 @@ qm__reconcile_begin(void)
 {
     qm__attributes_begin();
     qm__host_attributes_expire();
+    qm__migrations_take(qm__migrations_requested(), false);
     (void) poll_schedule(NULL);
     (void) g_timeout_add(POLL_MS, poll_schedule, NULL);
 }
@@ -78,7 +90,7 @@ run_pass(void (*apply)(qm_pass *p))
                     *path = qm__memory_path("", "lock");
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GError) why = NULL;
-    g_auto(qm_pass) pass = {0};
+    g_auto(qm_pass) pass = {.routine = g_getenv(ROUTINE) != NULL};
 
     (void) g_mkdir_with_parents(dir, 0700); /* else the lock fails */
     if (!qm__lock_take(path, "the reconciler", 0, &lock, &why) ||

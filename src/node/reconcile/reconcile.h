@@ -19,6 +19,15 @@ int qm__reconcile_main(void);
 int qm__witness_main(void);
 /* `quickmigd --task` */
 int qm__task_main(void);
+
+/* Migrations that a survey asks for; see migrations.c. */
+typedef enum { QM_EVACUATION = 1, QM_BALANCING = 2 } qm_migrations;
+
+void qm__migrations_request(qm_migrations kind);
+/* `quickmigd --evacuate` and `quickmigd --balance` */
+int qm__evacuate_main(void);
+int qm__balance_main(void);
+
 /* Adds the VMs whose start waits for storage to a health report. */
 void qm__reconcile_report_waiting(GString *entries);
 
