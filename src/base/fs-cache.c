@@ -27,6 +27,14 @@ revalidate_at(qm_share *s, int dir, const char *name)
 }
 
 void
+qm__fs_revalidate_here(int fd)
+{
+    char itself[] = "";
+
+    (void) run_statx(&(qm_io_call){.fd = fd}, itself); /* as above */
+}
+
+void
 qm__fs_revalidate_fd(qm_share *s, int fd)
 {
     revalidate_at(s, fd, "");

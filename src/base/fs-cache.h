@@ -16,5 +16,7 @@ void qm__fs_revalidate_fd(qm_share *s, int fd);
 /* The same for every component of @path, and for the last one's attributes.
  * Needs no permission to read the file. */
 void qm__fs_revalidate(qm_share *s, const char *path);
+/* qm__fs_revalidate_fd() within the function of a qm_io_call. */
+void qm__fs_revalidate_here(int fd);
 
 #endif

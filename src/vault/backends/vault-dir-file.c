@@ -106,3 +106,92 @@ qm__dir_write_at(qm_share *io, int fd, const char *name, off_t offset,
     }
     return true;
 }
+
+/* --- open, read and close in one round trip to the helper ---------------- */
+
+enum { REVALIDATE = 1, ON_NFS = 2, ON_FUSE = 4 };
+
+static int64_t
+read_all(int fd, bool size_is_current, off_t offset, char *buf, size_t length)
+{
+    for (size_t have = 0; have < length;) {
+        ssize_t n = TEMP_FAILURE_RETRY(
+            pread(fd, buf + have, length - have, offset + (off_t) have));
+
+        if (n < 0)
+            return -1;
+        if (n == 0 && size_is_current) {
+            memset(buf + have, 0, length - have);
+            break;
+        }
+        if (n == 0) {
+            qm__fs_revalidate_here(fd);
+            size_is_current = true;
+        }
+        have += (size_t) n;
+    }
+    return 0;
+}
+
+/* @data begins with the file's name, and is replaced with its contents. */
+static int64_t
+run_read_file(const qm_io_call *call, void *data)
+{
+    int64_t result;
+    int fd, code;
+
+    if (call->flags & REVALIDATE)
+        qm__fs_revalidate_here(call->fd);
+    fd = openat(call->fd, data,
+                O_RDONLY | O_CLOEXEC | O_NOFOLLOW |
+                    ((call->flags & ON_NFS) ? O_DIRECT : 0));
+    if (fd < 0)
+        return -1;
+    result = read_all(fd, !(call->flags & ON_FUSE), call->number, data,
+                      call->length);
+    code = errno;
+    (void) close(fd); /* only read */
+    errno = code;
+    return result;
+}
+
+static bool
+read_in_steps(const qm_dir *dir, const char *name, bool revalidate,
+              off_t offset, void *buf, size_t length, GError **error)
+{
+    int fd;
+    bool ok;
+
+    if (revalidate)
+        qm__fs_revalidate_fd(dir->io, dir->fd);
+    fd = qm__dir_open_file(dir, name, O_RDONLY);
+    if (fd < 0 && errno == ENOENT) {
+        memset(buf, 0, length);
+        return true;
+    }
+    if (fd < 0)
+        return qm__share_failed(dir->io, "opening", name, error);
+    ok = qm__dir_read_at(dir, fd, name, offset, buf, length, error);
+    (void) qm__share_close(dir->io, fd); /* only read */
+    return ok;
+}
+
+bool
+qm__dir_read_file(const qm_dir *dir, const char *name, bool revalidate,
+                  off_t offset, void *buf, size_t length, GError **error)
+{
+    const qm_io_call call = {run_read_file, dir->fd,
+                             (revalidate ? REVALIDATE : 0) |
+                                 (dir->nfs ? ON_NFS : ON_FUSE),
+                             offset, length};
+
+    if (!dir->remote || length > QM_IO_DATA_MAX ||
+        g_strlcpy(buf, name, length) >= length)
+        return read_in_steps(dir, name, revalidate, offset, buf, length, error);
+    if (qm__share_call(dir->io, &call, buf, buf) == 0)
+        return true;
+    if (errno != ENOENT)
+        return qm__share_failed(dir->io, "reading", name, error);
+    memset(buf, 0, length);
+    return true;
+}

@@ -168,25 +168,16 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
          size_t length, GError **error)
 {
     dir_backend *b = (dir_backend *) base;
-    int held = held_file(b, area, copy), fd;
+    int held = held_file(b, area, copy);
+    off_t offset = area_offset(area, copy);
     char name[32];
-    bool ok;
 
     area_file(area, copy, name, sizeof name);
-    if (b->dir.remote && !b->locked)
-        qm__fs_revalidate_fd(b->dir.io, b->dir.fd);
-    fd = held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_RDONLY);
-    if (fd < 0 && errno == ENOENT) {
-        memset(buf, 0, length);
-        return true;
-    }
-    if (fd < 0)
-        return qm__share_failed(b->dir.io, "opening", name, error);
-    ok = qm__dir_read_at(&b->dir, fd, name, area_offset(area, copy), buf,
-                         length, error);
-    if (fd != held)
-        (void) qm__share_close(b->dir.io, fd); /* only read */
-    return ok || failed(b, error);
+    return (held >= 0 ? qm__dir_read_at(&b->dir, held, name, offset, buf,
+                                        length, error)
+                      : qm__dir_read_file(&b->dir, name, !b->locked, offset,
+                                          buf, length, error)) ||
+           failed(b, error);
 }
 
 /* Writes a file anew: a crash leaves the old or the new one, never a part. */

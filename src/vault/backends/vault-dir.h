@@ -26,6 +26,10 @@ int qm__dir_open_file(const qm_dir *dir, const char *name, int flags);
 /* What is past the file's end reads as zeros. */
 bool qm__dir_read_at(const qm_dir *dir, int fd, const char *name, off_t offset,
                      void *buf, size_t length, GError **error);
+/* Opens it for that; one that is missing is empty.  @revalidate: another host
+ * may have replaced it. */
+bool qm__dir_read_file(const qm_dir *dir, const char *name, bool revalidate,
+                       off_t offset, void *buf, size_t length, GError **error);
 bool qm__dir_write_at(qm_share *io, int fd, const char *name, off_t offset,
                       const void *buf, size_t length, GError **error);
 
