@@ -13,7 +13,9 @@ import time
 
 from benchlab import pacemaker_time, wait_until
 
-NETLINK_CONNECTOR, PROC_EVENTS, LISTEN, EXEC, NLMSG_DONE = 11, 1, 1, 2, 3
+NETLINK_CONNECTOR, PROC_EVENTS, LISTEN, NLMSG_DONE = 11, 1, 1, 3
+FORK, EXEC, RENAME, SO_RCVBUFFORCE = 1, 2, 0x200, 33
+OURS = re.compile(rb"([^\0]*/)?quickmig(d|/VirtualMachine|/Node)?\0")
 READS = re.compile(rb"crm_mon|crm_resource|pcmk\0query\0$|cibadmin\0(-Q|--q)")
 LINES = {
     "run": re.compile(r"Calculated transition (\d+)"),
@@ -22,6 +24,7 @@ LINES = {
     "result": re.compile(r"Result of (\w+) operation for vm\d+ on \w+: ok"),
     "timeout": re.compile(r"Result of (.*): Timed Out"),
 }
+Start = collections.namedtuple("Start", "time kind node parent argv")
 
 
 class CpuTime:
@@ -43,36 +46,64 @@ class CpuTime:
         return (now.ticks - self.ticks - guests) / os.sysconf("SC_CLK_TCK")
 
 
+def proc_file(pid, name="cmdline"):
+    with contextlib.suppress(OSError):
+        return pathlib.Path(f"/proc/{pid}/{name}").read_bytes()
+    return b""
+
+
 class Programs(threading.Thread):
     """Every exec() on this machine, if the kernel reports them."""
 
-    def __init__(self):
+    def __init__(self, lab):
         super().__init__(daemon=True)
+        self.mark = f"QM_LAB_DIR={lab.dir}\0".encode()
         self.counts = collections.Counter()
+        self.ours = {}                  # quickmig's processes: parent, node
+        self.log = []                   # what those have started
         self.start()
 
     def run(self):
         with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM,
                            NETLINK_CONNECTOR) as events:
             os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+            events.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
             events.bind((0, PROC_EVENTS))
             events.send(struct.pack("IHHII4IHHI", 40, NLMSG_DONE, 0, 0, 0,
                                     PROC_EVENTS, 1, 0, 0, 4, 0, LISTEN))
             while True:
-                with contextlib.suppress(OSError):
-                    self.count(*struct.unpack_from("I12xI", events.recv(99),
-                                                   36))
+                self.count(*struct.unpack_from("I12x4xI16s", events.recv(99),
+                                               36))
 
-    def count(self, what, pid):
-        if what == EXEC:
+    def count(self, what, pid, rest):
+        if what == FORK:
+            thread, child = struct.unpack_from("II", rest)
+            if thread == child and pid in self.ours:
+                self.ours[child] = pid, self.ours[pid][1]
+            elif thread == child:
+                self.ours.pop(child, None)
+        elif what == RENAME and pid in self.ours and b"quickmig-io" in rest:
+            self.record("io_helpers", pid, b"quickmig-io")
+        elif what == EXEC:
+            argv = proc_file(pid)
             self.counts["processes"] += 1
-            argv = pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()
             self.counts["cib_reads"] += bool(READS.search(argv))
+            if self.ours.get(pid, [0])[0]:
+                self.record("own_programs", pid, argv)
+            elif OURS.match(argv) and self.mark in proc_file(pid, "environ"):
+                with contextlib.suppress(OSError):
+                    self.ours[pid] = 0, os.readlink(f"/proc/{pid}/ns/uts")
+
+    def record(self, kind, pid, argv):
+        self.counts[kind] += 1
+        parent, node = self.ours[pid]
+        self.log.append(Start(time.time(), kind, node,
+                              proc_file(parent), argv))
 
 
 class Meter:
     def __init__(self, lab):
-        self.lab, self.programs = lab, Programs()
+        self.lab, self.programs = lab, Programs(lab)
         self.offsets = collections.Counter()
         self.lines = {kind: [] for kind in LINES}
 
