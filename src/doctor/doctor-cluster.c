@@ -8,6 +8,7 @@
 #include "rating/capacity.h"
 #include "doctor.h"
 #include "pacemaker/failover.h"
+#include "ops/diagnose/blocker.h"
 
 #define CLUSTER     "cluster"
 #define SLOW_TO_SEE 30000 /* ms: a dead node should be noticed sooner */

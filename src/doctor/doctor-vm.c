@@ -12,6 +12,7 @@
 #include "pacemaker/edit/stop-hold.h"
 #include "storage/scsi/reservation.h"
 #include "vault/vault-address.h"
+#include "ops/diagnose/outage.h"
 
 #define RATING_MAX 100 /* of an earlier quickmigd: at most that much score */
 #define STICKINESS 200

@@ -12,8 +12,6 @@
 #include "engine-private.h"
 #include "base/crash.h"
 #include "base/strv.h"
-#include "engine/definition/disk-sources.h"
-#include "engine/definition/hotplug/iscsi/ungated-luns.h"
 
 bool
 qm__engine_has(const qm_engine *e, qm_engine_flag flag)

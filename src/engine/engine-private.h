@@ -9,13 +9,11 @@
  */
 #include "engine.h"
 #include "domain/domxml.h"
-#include "engine/access/iscsi/gate-client.h"
 #include "hints/hints.h"
 #include "image/image-crypt.h"
 #include "image/image.h"
 #include "virt/live.h"
 #include "local.h"
-#include "engine/state/queue.h"
 #include "base/mounts.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -36,6 +34,7 @@ typedef enum {
 typedef struct qm_early qm_early;
 typedef struct qm_transport qm_transport;
 typedef struct qm_link qm_link;
+typedef struct qm_turn qm_turn;
 
 struct qm_engine {
     qm_params params;
@@ -129,6 +128,8 @@ bool qm__engine_need_xml(qm_engine *e, GError **error);
 /* qm__vm_disks() of that XML and the vault's note. */
 bool qm__engine_disks(qm_engine *e, qm_disk_scope scope, GPtrArray **ret_layers,
                       GError **error);
+/* Is @target a direct disk (ungated-luns.h) in the record's generation? */
+bool qm__disk_is_direct(const qm_engine *e, const char *target);
 /* With the time of one call within @limit. */
 qm_disk_host qm__engine_disk_host(const qm_engine *e, int64_t limit);
 /* Frees *@xml and stores @next there, unless that is NULL: nothing changed. */
@@ -289,6 +290,13 @@ char *qm__disks_trouble(qm_engine *e, int64_t deadline);
 /* All gates owner of this generation and able to serve? */
 bool qm__disks_check(qm_engine *e, uint64_t generation, int64_t deadline,
                      GError **error);
+
+/* iscsi/fencing-gate.c: starts the standby gates of direct disks.  A failure is
+ * only logged. */
+void qm__disks_standby_direct(qm_engine *e);
+/* The same for a LUN that is not yet one of the VM's disks. */
+bool
+qm__disk_start_spare_gate(qm_engine *e, const qm_disk *disk, GError **error);
 
 /* Kills a guest that runs here although another node has taken a disk. */
 void qm__disks_kill_stale(qm_engine *e);

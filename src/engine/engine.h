@@ -75,6 +75,8 @@ void qm__engine_restart_timeout(qm_engine *e, int64_t timeout_ms);
 /* Keeps the time that the VM's QEMU needs to exit.  Its size is that of the
  * note, which needs no vault, or of the XML if that has been read. */
 void qm__engine_reserve_teardown(qm_engine *e);
+/* Reads XML and note again, as the vault has them now. */
+bool qm__sources_reload(qm_engine *e, GError **error);
 /* Overrides the resource's migration mode. */
 void qm__engine_set_mode(qm_engine *e, qm_mode mode);
 void qm__engine_report(qm_engine *e, const char *step, const char *format, ...)

@@ -20,6 +20,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/access/iscsi/gate-client.h \
 	src/engine/access/iscsi/gate-start.c \
 	src/engine/access/iscsi/lun-release.c \
+	src/engine/access/iscsi/lun-release.h \
 	src/engine/access/iscsi/lun-session.c \
 	src/engine/access/iscsi/lun-session.h \
 	src/engine/access/iscsi/reserved.c \

@@ -150,6 +150,7 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/lookup/resource-defaults.c \
 	src/ops/lookup/resource-defaults.h \
 	src/ops/lookup/transfer-rate.c \
+	src/ops/lookup/transfer-rate.h \
 	src/ops/lookup/unmounted.c \
 	src/ops/lookup/unmounted.h \
 	src/ops/lookup/vault-access.c \
@@ -162,8 +163,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move/boot-watch.h \
 	src/ops/move/cancel.c \
 	src/ops/move/cancel.h \
-	src/ops/move/guest-load.c \
-	src/ops/move/guest-load.h \
+	src/ops/plan/guest-load.c \
+	src/ops/plan/guest-load.h \
 	src/ops/move/move-constraints.c \
 	src/ops/move/move-constraints.h \
 	src/ops/move/move-guard.c \

@@ -81,7 +81,13 @@ def folder_ranks():
     return {folder: rank for rank, folder in enumerate(folders, 1)}
 
 
-def check_order(graph):
+def includes(files):
+    """Maps each file to the headers that it names by their folders."""
+    return {file: {f"src/{name}" for name in re.findall(
+        r'(?m)^#include "(.*/.*)"', Path(file).read_text())} for file in files}
+
+
+def check_order(graph, verb):
     ranks = folder_ranks()
 
     def rank(file):
@@ -95,13 +101,14 @@ def check_order(graph):
                 yield f"{file}: architecture.md does not list its folder"
             elif later := [other for other in graph[file] & own
                            if (rank(other) or 0) > rank(file)]:
-                yield f"{file}: it calls a later folder: {' '.join(later)}"
+                yield f"{file}: it {verb} a later folder: {' '.join(later)}"
 
 
 def main(build, *files):
     graph = call_graph(Path(build), [f for f in files if f.endswith(".c")])
     for violation in (*check_text(files), *check_cycles(graph),
-                      *check_order(graph)):
+                      *check_order(graph, "calls"),
+                      *check_order(includes(files), "includes")):
         print(violation)
 
 

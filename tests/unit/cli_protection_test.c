@@ -21,6 +21,7 @@
 #include "ops/resource/resource-plan.h"
 #include "base/xml-walk.h"
 #include "models.h"
+#include "ops/lookup/transfer-rate.h"
 
 #define GIB (UINT64_C(1) << 30)
 #define BARE                                                                   \

@@ -14,6 +14,7 @@
 #include "vault/disk-note.h"
 #include "engine/engine-private.h"
 #include "storage/scsi/lun.h"
+#include "engine/access/iscsi/gate-client.h"
 
 bool
 qm__disks_need_notes(qm_engine *e, GError **error)

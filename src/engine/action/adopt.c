@@ -30,6 +30,7 @@
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
 #include "engine/access/iscsi/lun-session.h"
+#include "engine/access/iscsi/gate-client.h"
 
 static bool
 refuse(const qm_engine *e, GError **error, const char *why)

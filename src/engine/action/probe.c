@@ -28,6 +28,7 @@
 #include "engine/outage/lost-disks.h"
 #include "engine/outage/share-outage.h"
 #include "postpone.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define GATE_SUFFIX ".control"
 

@@ -29,6 +29,8 @@
 #include "storage/scsi/reservation.h"
 #include "engine/engine-private.h"
 #include "engine/migrate/direct/switchover.h"
+#include "engine/access/iscsi/gate-client.h"
+#include "engine/access/iscsi/lun-release.h"
 
 static bool
 is_unchanged(const qm_record *now, void *before, GError **error)

@@ -22,6 +22,7 @@
 #include "engine/outage/start-failure.h"
 #include "engine/outage/share-outage.h"
 #include "engine/record/guest-events.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define POLL     (500 * QM_MS)
 #define SEEN_FOR (60 * QM_S)

@@ -14,6 +14,7 @@
 #include "engine/engine-private.h"
 #include "engine/fencing/file/fencing-file.h"
 #include "engine/outage/share-outage.h"
+#include "engine/access/file/file-owners.h"
 
 #define PATIENCE (2 * QM_S) /* with libvirt's destroying */
 #define AGAIN    QM_S

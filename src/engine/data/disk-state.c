@@ -10,7 +10,6 @@
 #include "engine/engine-private.h"
 #include "engine/integrity/shared-paths.h"
 #include "vault/vm-disks.h"
-#include "engine/definition/disk-sources.h"
 
 qm_source_note *
 qm__engine_sources(qm_engine *e)

@@ -12,7 +12,6 @@
 #include "image-stamps.h"
 #include "virt/vm-snapshots.h"
 #include "domain/edit/identity.h"
-#include "engine/definition/disk-sources.h"
 #include "base/strv.h"
 #include "disk/images.h"
 

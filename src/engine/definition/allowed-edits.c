@@ -20,7 +20,6 @@
 #include "image/room.h"
 #include "engine/data/disk-state.h"
 #include "vault/vault-storage.h"
-#include "engine/migrate/transport.h"
 #include "base/refuse.h"
 
 /* Does @sources have this disk on the same storage? */

@@ -25,6 +25,7 @@
 #include "virt/vm-define.h"
 #include "engine/guest/permit.h"
 #include "working-copy.h"
+#include "engine/access/iscsi/lun-release.h"
 
 static char *
 checksum(const char *xml)

@@ -12,9 +12,6 @@
 #include "engine/engine.h"
 #include "vault/source-note.h"
 
-/* Reads XML and note again, as the vault has them now. */
-bool qm__sources_reload(qm_engine *e, GError **error);
-
 /* Looks at the domain that runs here; what has changed is noted in the vault
  * before this returns.  Under the VM's lock. */
 bool qm__sources_look(qm_engine *e, GError **error);
@@ -69,25 +66,6 @@ bool qm__checkpoints_look(qm_engine *e, const GPtrArray *layers,
                           qm_source_note *now);
 /* Which list is too long for a vault: "snapshots", "checkpoints" or NULL. */
 const char *qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots);
-
-/* --- file/file-owners.c --------------------------------------------------- */
-
-/* Does libvirt give a domain's files to QEMU's user? */
-bool qm__libvirt_changes_owners(const qm_engine *e);
-/* Gives the files of @xml's disks to QEMU's user.  Returns @xml with labels
- * that keep libvirt from taking them back; NULL: unchanged.  The caller frees.
- */
-char *qm__files_claim(qm_engine *e, const char *xml);
-/* Before a domain ends whose VM goes on elsewhere, and after that: files of its
- * disks keep their owner.  Never NULL. */
-GArray *qm__files_hold(qm_engine *e);
-void qm__files_let_go(qm_engine *e, GArray *files);
-
-/* --- file/lock-wait.c ----------------------------------------------------- */
-
-/* Before QEMU opens the disks: waits until no failed node has a lock on those
- * that are files.  BUSY: somebody still has. */
-bool qm__engine_await_locks(qm_engine *e, bool boot, GError **error);
 
 /* --- definition/overlay-check.c ------------------------------------------- */
 

@@ -27,6 +27,7 @@
 #include "virt/disk-host.h"
 #include "engine/engine-private.h"
 #include "engine/data/disk-state.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define SAMPLE_TIME (3 * QM_S) /* it delays recording the overlay */
 

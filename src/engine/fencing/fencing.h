@@ -9,6 +9,7 @@
  * of the VM's disks that the method covers, and may be NULL.  Disks that no
  * method covers rely on node fencing.
  */
+#include "engine/access/iscsi/gate-client.h"
 #include "engine/engine-private.h"
 
 typedef bool qm_fencing_step(qm_engine *e, int64_t deadline, GError **error);

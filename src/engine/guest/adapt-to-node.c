@@ -15,7 +15,7 @@
 #include "base/topology.h"
 #include "domain/edit/fit.h"
 #include "media.h"
-#include "engine/definition/disk-sources.h"
+#include "engine/access/file/file-owners.h"
 #include "virt/pools.h"
 #include "engine/engine-private.h"
 

@@ -14,6 +14,7 @@
 #include "disk-fingerprints.h"
 #include "vault/part.h"
 #include "engine/engine-private.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define STEP      "fingerprint"
 #define GATE_TIME QM_S /* a gate answers at once, or hangs */

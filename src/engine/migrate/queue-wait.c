@@ -12,6 +12,7 @@
 #include "base/fail.h"
 #include "engine/give-way.h"
 #include "engine/engine-private.h"
+#include "engine/state/queue.h"
 
 #define LOOK_FIRST (50 * QM_MS)
 #define LOOK_LAST  QM_S

@@ -11,6 +11,7 @@
 #include "engine/state/worker.h"
 #include "speed-limit.h"
 #include "virt/vm-load.h"
+#include "engine/state/queue.h"
 
 #define UPDATE_EVERY (200 * QM_MS)
 #define MEASURE_MAX  (UINT64_C(64) << 30) /* more takes the kernel too long */

@@ -14,6 +14,7 @@
 #include "share-outage.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-ping.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define ANSWER_TIME  (5 * QM_S)
 #define RECORD_VALID (60 * QM_S)

@@ -27,6 +27,7 @@
 #include "domain/needs.h"
 #include "engine/definition/disk-sources.h"
 #include "trial.h"
+#include "engine/access/file/file-owners.h"
 
 #define GROUPS_MAX 256
 #define RUN_SHARE  4 /* a copy takes at most this part of the free space */

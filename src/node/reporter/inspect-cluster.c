@@ -13,6 +13,8 @@
 #include "pacemaker/fence-devices.h"
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
+#include "ops/diagnose/blocker.h"
+#include "ops/diagnose/outage.h"
 
 #define PERIOD       (15 * QM_S)
 #define CALL_S       10

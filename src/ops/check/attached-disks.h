@@ -10,7 +10,7 @@
 #include "base/url.h"
 #include "domain/hardware.h"
 #include "ops/op.h"
-#include "ops/resource/resource-plan.h"
+#include "pacemaker/edit/vm-config.h"
 #include "pacemaker/model/cib-model.h"
 
 /* A whole LUN is no obstacle: it is reserved for the node that runs the VM. */

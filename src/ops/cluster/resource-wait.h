@@ -10,8 +10,6 @@
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
-#include "ops/resource/resource-plan.h"
-#include "ops/lookup/vault-access.h"
 #include "pacemaker/model/cib-model.h"
 
 /* What nodes have to see of a resource. */

@@ -4,7 +4,6 @@
 #include "pacemaker/cluster.h"
 #include "domain/domxml.h"
 #include "engine/integrity/ownership.h"
-#include "ops/lookup/vault-access.h"
 #include "storage-owner.h"
 
 static bool

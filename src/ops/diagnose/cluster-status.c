@@ -10,6 +10,7 @@
 #include "pacemaker/cluster.h"
 #include "pacemaker/placement.h"
 #include "rating/uplinks.h"
+#include "outage.h"
 
 /* The vault, which names the owner, may be unreadable for the same reason. */
 qm_guest_health

@@ -6,6 +6,7 @@
 /*
  * One VM's status in a snapshot of the cluster.
  */
+#include "outage.h"
 #include "failover-status.h"
 #include "virt/health-report.h"
 #include "ops/lookup/vm-report.h"

@@ -3,6 +3,8 @@
 #include "config.h"
 #include "explain.h"
 #include "pacemaker/cib.h"
+#include "blocker.h"
+#include "outage.h"
 
 qm_blocker *
 qm__blocker_query(const qm_op_context *ctx)

@@ -6,6 +6,7 @@
 /*
  * Queries the cluster for the reason why an operation on a VM gets nowhere.
  */
+#include "blocker.h"
 #include "ops/diagnose/cluster-status.h"
 
 /* Why Pacemaker starts nothing at all; NULL: no reason is known. */

@@ -12,7 +12,7 @@
 #include "domain/needs.h"
 #include "pacemaker/cib.h"
 #include "rating/facts.h"
-#include "ops/resource/resource-plan.h"
+#include "transfer-rate.h"
 #include "pacemaker/model/published.h"
 
 uint64_t

@@ -12,6 +12,7 @@
 #include "vm-report.h"
 #include "storage/scsi/attached.h"
 #include "vault/long-cause.h"
+#include "node-failures.h"
 
 #define AT_ONCE   8          /* vaults read in parallel */
 #define GATE_WAIT (1 * QM_S) /* for a gate's answer */

@@ -10,7 +10,6 @@
 #include "domain/domxml.h"
 #include "engine/access/iscsi/gate-client.h"
 #include "ops/op.h"
-#include "ops/diagnose/outage.h"
 #include "fencing-report.h"
 #include "ops/lookup/vault-access.h"
 #include "vault/source-note.h"

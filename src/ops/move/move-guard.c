@@ -20,6 +20,7 @@
 #include "ops/resource/resource-plan.h"
 #include "ops/lookup/remote-vault.h"
 #include "pacemaker/cib.h"
+#include "ops/lookup/transfer-rate.h"
 
 #define CALL    (20 * QM_S)
 #define MONITOR (60 * QM_S)

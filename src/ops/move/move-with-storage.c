@@ -16,6 +16,7 @@
 #include "ops/lookup/remote-vault.h"
 #include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
+#include "ops/lookup/transfer-rate.h"
 
 /* "fs_web, vg_web" */
 static char *

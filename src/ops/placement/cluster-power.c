@@ -16,6 +16,8 @@
 #include "pacemaker/rest.h"
 #include "pacemaker/stop-all.h"
 #include "ops/batch.h"
+#include "ops/diagnose/blocker.h"
+#include "ops/lookup/transfer-rate.h"
 
 #define POLL_MS 1000
 

@@ -22,6 +22,7 @@
 #include "ops/diagnose/share-status.h"
 #include "pacemaker/rest.h"
 #include "ops/remote/other-guests.h"
+#include "ops/lookup/transfer-rate.h"
 
 #define STANDBY (20 * QM_S)
 #define UNSURE  "%s is in standby, and may NOT be safe to switch off: "

@@ -19,6 +19,7 @@
 #include "ops/resource/resource-plan.h"
 #include "ops/move/boot-watch.h"
 #include "ops/plan/reboots.h"
+#include "ops/lookup/transfer-rate.h"
 
 #define CALL (20 * QM_S)
 /* For Pacemaker's own migrations: a base time, and more for each VM. */

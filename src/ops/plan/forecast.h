@@ -11,7 +11,7 @@
 #include "pacemaker/carrier.h"
 #include "domain/domxml.h"
 #include "domain/needs.h"
-#include "ops/move/guest-load.h"
+#include "ops/plan/guest-load.h"
 #include "ops/plan/planning.h"
 #include "ops/lookup/vm-report.h"
 #include "pacemaker/model/published.h"

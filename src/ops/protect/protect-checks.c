@@ -19,6 +19,7 @@
 #include "ops/check/weak-locks.h"
 #include "vault/vault-storage.h"
 #include "virt/vm-bound.h"
+#include "ops/lookup/transfer-rate.h"
 
 typedef qm_protect_result protection;
 

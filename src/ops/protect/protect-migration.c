@@ -19,6 +19,7 @@
 #include "protect.h"
 #include "virt/monitor-scripts.h"
 #include "virt/vm-define.h"
+#include "ops/lookup/transfer-rate.h"
 
 /* Cluster properties. */
 #define DEFAULT_URI    "quickmig-migration-uri"

@@ -7,7 +7,7 @@
 #include "pacemaker/cib.h"
 #include "local-vm.h"
 #include "engine/outage/share-outage.h"
-#include "ops/definition/xml-change.h"
+#include "ops/lookup/vm-report.h"
 #include "engine/definition/disk-sources.h"
 #include "ops/remote/holder.h"
 

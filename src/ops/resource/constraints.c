@@ -8,7 +8,7 @@
 #include <string.h>
 #include "ops/resource/resource-plan.h"
 #include "ops/resource/storage-deps.h"
-#include "ops/vm/policy.h"
+#include "pacemaker/edit/draft.h"
 #include "pacemaker/edit/temporary.h"
 
 #define UPGRADED "pcmk__3_10_upgrade-"

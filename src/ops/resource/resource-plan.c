@@ -13,7 +13,6 @@
 #include "virt/health.h"
 #include "pacemaker/model/published.h"
 #include "rating/facts.h"
-#include "ops/protect/previous-params.h"
 #include "resource-plan.h"
 #include "storage-deps.h"
 #include "pacemaker/change.h"

@@ -44,23 +44,6 @@ void qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate);
 void qm__vm_config_free(qm_vm_config *p);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_vm_config, qm__vm_config_free)
 
-/* The lowest rate that a node has published for its last migration, bytes a
- * second; 0: unknown. */
-uint64_t qm__slowest_rate(const qm_cib *cib);
-
-/* What the last save into this vault made, likewise. */
-uint64_t qm__vault_rate(qm_vault *vault);
-/* A VM's memory by its resource's utilization, bytes; 0: unknown. */
-uint64_t qm__cib_vm_memory(const qm_cib *cib, const char *id);
-/* The same from the current CIB, for a VM whose vault cannot be read here. */
-uint64_t qm__configured_memory(const qm_op_context *ctx, const char *resource);
-/* The bandwidth limit of a migration from a busy node, bytes/s; 0: none. */
-uint64_t qm__lowest_speed(const qm_params *params);
-/* The timeout that a migration needs to keep to that @speed, seconds. */
-unsigned qm__limited_time(uint64_t memory, uint64_t speed);
-/* How long to wait for its VM to be moved, seconds. */
-int qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault);
-
 /*
  * Ids of the constraints on resource @id: those created by protect and by
  * migrations (@ret_own), and all others (@ret_foreign).

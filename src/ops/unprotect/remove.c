@@ -18,6 +18,7 @@
 #include "ops/lookup/vm-report.h"
 #include "vault/vault-address.h"
 #include "ops/remote/holder.h"
+#include "ops/resource/resource-plan.h"
 
 /* A vault that is named by its address may have a resource, too. */
 static bool

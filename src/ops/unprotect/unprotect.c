@@ -30,6 +30,7 @@
 #include "engine/access/iscsi/reserved.h"
 #include "ops/remote/holder.h"
 #include "virt/vm-bound.h"
+#include "ops/lookup/transfer-rate.h"
 
 typedef qm_unprotect_result removal;
 

@@ -26,6 +26,7 @@
 #include "vault/vault-pool.h"
 #include "vault/vault-storage.h"
 #include "ops/check/weak-locks.h"
+#include "ops/resource/resource-plan.h"
 
 #define NAME_PATTERN "^[A-Za-z0-9][A-Za-z0-9_.-]{0,31}$"
 #define TRIAL        ".trial-"

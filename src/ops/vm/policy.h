@@ -9,10 +9,6 @@
  */
 #include "ops/op.h"
 
-#define QM_HOME_PREFIX  "quickmig-home-" /* constraint IDs */
-#define QM_APART_PREFIX "quickmig-apart-"
-#define QM_ORDER_PREFIX "quickmig-order-"
-
 typedef struct {
     int priority;
     char *home;  /* NULL: none */

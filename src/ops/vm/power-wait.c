@@ -15,6 +15,8 @@
 #include "pacemaker/rest.h"
 #include "power-wait.h"
 #include "vault/long-cause.h"
+#include "ops/diagnose/blocker.h"
+#include "ops/lookup/transfer-rate.h"
 
 #define LOOK_MS 700
 #define REST    (5 * QM_S) /* for one check whether Pacemaker is idle */

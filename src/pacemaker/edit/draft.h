@@ -9,7 +9,10 @@
  */
 #include "pacemaker/model/cib-model.h"
 
-#define QM_MOVE_PREFIX      "cli-prefer-" /* crm_resource's constraint ids */
+#define QM_MOVE_PREFIX      "cli-prefer-"    /* crm_resource's constraint ids */
+#define QM_HOME_PREFIX      "quickmig-home-" /* those of quickmig policy */
+#define QM_APART_PREFIX     "quickmig-apart-"
+#define QM_ORDER_PREFIX     "quickmig-order-"
 #define QM_SIMULATED_PREFIX "quickmig-simulated-"
 
 typedef struct qm_draft qm_draft;

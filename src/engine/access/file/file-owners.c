@@ -21,7 +21,6 @@
 #include "base/strv.h"
 #include "file-owners.h"
 #include "file-shield.h"
-#include "engine/definition/disk-sources.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-host.h"
 #include "engine/engine-private.h"

@@ -3,7 +3,9 @@
 #ifndef QM_FILE_FILE_OWNERS_H
 #define QM_FILE_FILE_OWNERS_H
 
-/* Companions of qm__files_claim(). */
+/*
+ * Who owns the files of a VM's disks.
+ */
 #include "engine/engine.h"
 
 /* Will libvirt take a remote file away from QEMU when this domain ends?  Lists
@@ -14,5 +16,16 @@ bool qm__files_survive_migration(const qm_engine *e);
 /* For a new definition with disks of the running domain: removes the labels
  * that a start adds anyway, which would pass for the administrator's. */
 void qm__files_strip_labels(qm_engine *e, char **xml);
+
+/* Does libvirt give a domain's files to QEMU's user? */
+bool qm__libvirt_changes_owners(const qm_engine *e);
+/* Gives the files of @xml's disks to QEMU's user.  Returns @xml with labels
+ * that keep libvirt from taking them back; NULL: unchanged.  The caller frees.
+ */
+char *qm__files_claim(qm_engine *e, const char *xml);
+/* Before a domain ends whose VM goes on elsewhere, and after that: files of its
+ * disks keep their owner.  Never NULL. */
+GArray *qm__files_hold(qm_engine *e);
+void qm__files_let_go(qm_engine *e, GArray *files);
 
 #endif

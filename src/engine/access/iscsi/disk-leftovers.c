@@ -7,8 +7,8 @@
 #include "engine/engine-private.h"
 #include "engine/access/iscsi/lun-session.h"
 #include "domain/iscsi/gates.h"
-#include "engine/definition/hotplug/attach.h"
-#include "engine/definition/hotplug/disk-move.h"
+#include "lun-release.h"
+#include "gate-client.h"
 
 bool
 qm__gate_is_link(const uint8_t *uuid, const char *alias)

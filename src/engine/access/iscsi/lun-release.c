@@ -5,9 +5,9 @@
 #include "base/secret.h"
 #include "base/url.h"
 #include "engine/engine-private.h"
-#include "engine/definition/hotplug/attach.h"
-#include "engine/definition/hotplug/iscsi/ungated-luns.h"
+#include "lun-release.h"
 #include "storage/scsi/reservation.h"
+#include "gate-client.h"
 
 /* Whoever uses the LUN next need not know of this VM. */
 bool

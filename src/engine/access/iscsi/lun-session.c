@@ -10,6 +10,7 @@
 #include "base/secret.h"
 #include "base/url.h"
 #include "lun-session.h"
+#include "gate-client.h"
 
 bool
 qm__disk_log_in(qm_engine *e, const qm_disk *disk, bool writer,

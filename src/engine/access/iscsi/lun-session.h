@@ -6,13 +6,13 @@
 /*
  * The engine's own sessions with the LUNs of gated disks.
  */
-#include "engine/fencing/fencing.h"
+#include "engine/engine-private.h"
 #include "storage/scsi/reservation.h"
 
 /* @writer false: on a nexus that never registers. */
 bool qm__disk_log_in(qm_engine *e, const qm_disk *disk, bool writer,
                      int64_t deadline, qm_lun **ret, GError **error);
 /* qm_fencing_ops.rehearse of gates.  The disk notes have been read. */
-qm_fencing_step qm__gates_rehearse;
+bool qm__gates_rehearse(qm_engine *e, int64_t deadline, GError **error);
 
 #endif

@@ -13,6 +13,7 @@
 #include "engine/engine-private.h"
 #include "pacemaker/model/published.h"
 #include "rating/facts.h"
+#include "gate-client.h"
 
 static bool
 can_serve(void *opaque, const char *target)

@@ -26,6 +26,8 @@
 #include "virt/vm-block.h"
 #include "disk-move.h"
 #include "engine/fencing/file/fencing-file.h"
+#include "engine/access/iscsi/gate-client.h"
+#include "engine/access/iscsi/lun-release.h"
 
 #define LOOK_AGAIN  (200 * QM_MS) /* whether the guest has let go */
 #define ASK_AGAIN   (5 * QM_MS)   /* whether QEMU has connected */

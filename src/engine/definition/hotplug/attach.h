@@ -35,7 +35,5 @@ bool qm__disk_change_store(qm_engine *e, const char *what, const char *target,
                            GError **error);
 /* Afterwards every LUN of that XML has an open gate. */
 bool qm__disk_change_open(qm_engine *e, GError **error);
-/* Ends the reservation of a LUN that has no gate any more. */
-bool qm__disk_release(qm_engine *e, const qm_disk *disk, GError **error);
 
 #endif

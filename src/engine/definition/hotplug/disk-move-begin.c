@@ -22,6 +22,7 @@
 #include "virt/vm-block.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-devices.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define POLL_WITHIN (60 * QM_S)
 #define STALL_LIMIT (10 * QM_S)

@@ -23,6 +23,7 @@
 #include "virt/vm-resize.h"
 #include "virt/vm-devices.h"
 #include "engine/access/iscsi/disk-leftovers.h"
+#include "engine/access/iscsi/gate-client.h"
 
 #define LOCK       "disk-move.lock"
 #define LOOK_AGAIN (10 * QM_MS)

@@ -28,4 +28,8 @@ bool qm__files_watch(qm_engine *e, GError **error);
 void
 qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now);
 
+/* lock-wait.c.  Before QEMU opens the disks: waits until no failed node has a
+ * lock on those that are files.  BUSY: somebody still has. */
+bool qm__engine_await_locks(qm_engine *e, bool boot, GError **error);
+
 #endif

@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "engine/access/file/nfs-unblock.h"
-#include "engine/definition/disk-sources.h"
+#include "fencing-file.h"
 #include "engine/engine-private.h"
 #include "engine/give-way.h"
 #include "base/share.h"

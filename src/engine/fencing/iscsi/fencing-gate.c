@@ -13,7 +13,7 @@
 #include "pacemaker/model/list.h"
 #include "base/secret.h"
 #include "virt/vm-ping.h"
-#include "engine/definition/hotplug/iscsi/ungated-luns.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
 #include "engine/access/iscsi/disk-leftovers.h"

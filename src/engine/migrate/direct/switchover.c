@@ -21,6 +21,7 @@
 #include "engine/firmware/firmware.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-states.h"
+#include "engine/access/file/file-owners.h"
 
 #define NOTE "switchover"
 #define SURE "switchover-sure"

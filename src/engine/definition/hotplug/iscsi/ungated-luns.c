@@ -16,6 +16,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/integrity/ownership.h"
 #include "engine/engine-private.h"
+#include "engine/access/iscsi/lun-release.h"
 
 /* --- changing the definition --------------------------------------------- */
 

@@ -13,8 +13,6 @@
  */
 #include "engine/engine-private.h"
 
-/* Is @target a direct disk in the record's generation? */
-bool qm__disk_is_direct(const qm_engine *e, const char *target);
 /* Makes the vault's XML follow the domain's XML @live: pivots, direct disks
  * that were unplugged, and, with @plugged, hot-plugged LUNs. */
 bool
@@ -26,14 +24,5 @@ bool qm__direct_find(qm_engine *e, const char *live, qm_source_note *note,
 bool qm__direct_before_boot(qm_engine *e, qm_source_note *note, GError **error);
 /* REFUSED: a disk of @xml belongs to another VM. */
 bool qm__engine_check_owner(qm_engine *e, const char *xml, GError **error);
-
-/* fencing-gate.c: starts their standby gates.  A failure is only logged. */
-void qm__disks_standby_direct(qm_engine *e);
-/* The same for a LUN that is not yet one of the VM's disks. */
-bool
-qm__disk_start_spare_gate(qm_engine *e, const qm_disk *disk, GError **error);
-/* hotplug/attach.c: ends the gate of a disk that the VM no longer uses, and
- * releases its LUN.  A failure is only logged. */
-void qm__disk_retire(qm_engine *e, const qm_disk *disk);
 
 #endif
