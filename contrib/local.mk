@@ -113,10 +113,12 @@ collection_files = \
 	contrib/ansible/roles/quickmig/tasks/packages.yml \
 	contrib/ansible/roles/quickmig/tasks/pcs.yml \
 	contrib/ansible/roles/quickmig/tasks/peers.yml \
+	contrib/ansible/roles/quickmig/tasks/restart.yml \
 	contrib/ansible/roles/quickmig/tasks/sbd.yml \
 	contrib/ansible/roles/quickmig/tasks/update-node.yml \
 	contrib/ansible/roles/quickmig/tasks/update.yml \
 	contrib/ansible/roles/quickmig/tasks/upgrade.yml \
+	contrib/ansible/roles/quickmig/tasks/watchdog.yml \
 	contrib/ansible/roles/quickmig/vars/main.yml \
 	$(NULL)
 EXTRA_DIST += $(collection_files)

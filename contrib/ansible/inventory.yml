@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 ---
 quickmig_nodes:
-  hosts:  # by their host names
+  hosts:  # by their host names; quickmig_address2 adds a second Corosync link
     n1: {ansible_host: 192.0.2.1, quickmig_bmc: 192.0.2.101}
     n2: {ansible_host: 192.0.2.2, quickmig_bmc: 192.0.2.102}
     n3: {ansible_host: 192.0.2.3, quickmig_bmc: 192.0.2.103}
@@ -13,6 +13,7 @@ quickmig_nodes:
 
     quickmig_bmc_user: admin
     quickmig_bmc_password: "{{ lookup('file', inventory_dir ~ '/bmc-password') }}"
+    # quickmig_watchdog_fencing: true  # behind the BMCs, or instead of them
     # quickmig_sbd_device: /dev/disk/by-id/SBD-LUN
 
     quickmig_nfs: 192.0.2.10:/export/vms

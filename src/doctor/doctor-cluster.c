@@ -45,11 +45,9 @@ cli_check_cluster(cli_examination *x)
 
 /* --- fencing ------------------------------------------------------------- */
 
-/* Pacemaker 3.0.2 has new names for these, and goes on to know the old ones.
+/* Pacemaker 3.0.2 has a new name for it, and goes on to know the old one.
  * Where both are set, nodes of different versions obey different ones. */
 static const char *const enabled[] = {"stonith-enabled", "fencing-enabled"};
-static const char *const watchdogs[] = {"stonith-watchdog-timeout",
-                                        "fencing-watchdog-timeout"};
 
 void
 cli_check_stonith_enabled(cli_examination *x)
@@ -65,18 +63,6 @@ cli_check_stonith_enabled(cli_examination *x)
                                 "%s --update true",
                                 enabled[i]));
     }
-}
-
-bool
-cli_has_watchdog(const cli_patient *p)
-{
-    for (size_t i = 0; i < G_N_ELEMENTS(watchdogs); i++) {
-        const char *value = qm__cib_property(p->cib, watchdogs[i]);
-
-        if (value != NULL && qm__cib_time(value) != 0)
-            return true;
-    }
-    return false;
 }
 
 /* Is a resource of this id active somewhere, as crm_mon has it? */
@@ -115,7 +101,7 @@ cli_check_stonith_devices(cli_examination *x)
                                        : "is not started: it is not monitored"),
                 g_strdup_printf("crm_resource --cleanup --resource %s", n->id));
     }
-    if (devices == 0 && !cli_has_watchdog(p))
+    if (devices == 0 && qm__watchdog_property(p->cib) == NULL)
         cli_find(x, CLI_ERROR, CLUSTER,
                  g_strdup("there is no fence device: a failed node's VMs are "
                           "not recovered"),
@@ -196,6 +182,22 @@ cli_check_detection(cli_examination *x)
                             "and consensus); then the node is fenced",
                             seen / 1000.0),
             NULL);
+}
+
+void
+cli_check_links(cli_examination *x)
+{
+    const qm_corosync *c = &x->patient->corosync;
+
+    if (*c->failed != '\0')
+        cli_find(x, CLI_WARNING, cli_self_name(x->patient),
+                 g_strdup_printf("it has lost a Corosync link: %s", c->failed),
+                 g_strdup("corosync-cfgtool -s   # then check that network"));
+    else if (c->links == 1)
+        cli_find(x, CLI_INFO, CLUSTER,
+                 g_strdup("Corosync has a single link: a node that loses it "
+                          "is fenced"),
+                 g_strdup("add a second one: see doc/guides/cluster-setup.md"));
 }
 
 /* --- nodes --------------------------------------------------------------- */

@@ -47,6 +47,7 @@ ask_corosync(cli_patient *p)
         return; /* the check "cluster" says so */
     p->self = g_strdup(qm__cluster_self(cluster)->name);
     qm__cluster_totem(cluster, &p->token_ms, &p->consensus_ms);
+    (void) qm__corosync_read(qm__deadline_in(CALL), &p->corosync, NULL);
     (void) qm__cluster_attribute_managers(qm__deadline_in(CALL), &p->managers,
                                           NULL); /* NULL: not known */
 }

@@ -8,13 +8,11 @@
  */
 #include "config.h"
 #include <string.h>
-#include <unistd.h>
 #include "base/timeouts.h"
 #include "doctor.h"
 #include "pacemaker/fence-devices.h"
 
 #define CALL     (10 * QM_S)
-#define PID_FILE "/run/sbd.pid"
 #define DEFAULT  "/dev/watchdog"
 #define NOTHING  "/dev/null" /* as a watchdog: none */
 #define IDENTITY "/sys/class/watchdog/watchdog0/identity"
@@ -22,40 +20,6 @@
 #define STONITH  60000 /* ms: Pacemaker's default */
 
 /* --- looking ------------------------------------------------------------- */
-
-/* Of a file for shells: NAME="VALUE"; NULL: not there. */
-static char *
-setting(const char *text, const char *name)
-{
-    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
-    g_autofree char *start = g_strconcat(name, "=", NULL);
-    char *found = NULL;
-
-    for (char **line = lines; *line != NULL; line++) {
-        char *value;
-
-        if (!g_str_has_prefix(g_strstrip(*line), start))
-            continue;
-        value = g_shell_unquote(*line + strlen(start), NULL);
-        if (value == NULL)
-            continue;
-        g_free(found); /* the last one counts */
-        found = value;
-    }
-    return found;
-}
-
-static bool
-runs(void)
-{
-    g_autofree char *text = NULL, *proc = NULL;
-
-    if (!g_file_get_contents(PID_FILE, &text, NULL, NULL))
-        return false;
-    proc = g_strdup_printf("/proc/%" G_GUINT64_FORMAT,
-                           g_ascii_strtoull(g_strstrip(text), NULL, 10));
-    return access(proc, F_OK) == 0;
-}
 
 static void
 free_disk(gpointer data)
@@ -87,19 +51,14 @@ look_at_disks(cli_sbd *s, const char *list)
 void
 cli_patient_sbd(cli_sbd *s)
 {
-    static const char *const files[] = {"/etc/default/sbd",
-                                        "/etc/sysconfig/sbd"};
-    g_autofree char *text = NULL, *devices = NULL, *identity = NULL;
+    g_autofree char *devices = qm__sbd_setting("SBD_DEVICE"), *identity = NULL;
 
     s->disks = g_ptr_array_new_with_free_func(free_disk);
-    s->runs = runs();
-    for (size_t i = 0; text == NULL && i < G_N_ELEMENTS(files); i++)
-        if (g_file_get_contents(files[i], &text, NULL, NULL))
-            s->file = files[i];
-    if (text != NULL) {
-        s->watchdog = setting(text, "SBD_WATCHDOG_DEV");
-        devices = setting(text, "SBD_DEVICE");
-    }
+    s->runs = qm__sbd_runs();
+    s->file = qm__sbd_file();
+    s->watchdog = qm__sbd_setting("SBD_WATCHDOG_DEV");
+    (void) qm__watchdog_load(NULL, qm__deadline_in(CALL), &s->fencing,
+                             NULL); /* the check "cluster" says so */
     if (s->watchdog == NULL)
         s->watchdog = g_strdup(DEFAULT);
     if (devices != NULL)
@@ -136,7 +95,7 @@ is_used(const cli_patient *p)
     QM_EACH (n, p->cib->primitives)
         if (is_agent(n, types))
             return true;
-    return cli_has_watchdog(p);
+    return qm__watchdog_property(p->cib) != NULL;
 }
 
 /* --- on this node -------------------------------------------------------- */
@@ -199,6 +158,53 @@ check_disk(cli_examination *x, const cli_sbd_disk *d)
     check_stonith_timeout(x, d->path, wait);
 }
 
+static void
+check_watchdog_fencing(cli_examination *x)
+{
+    const qm_watchdog *w = &x->patient->sbd.fencing;
+    const char *property = qm__watchdog_property(x->patient->cib);
+    cli_severity severity = w->relied_on ? CLI_ERROR : CLI_WARNING;
+
+    if (property == NULL || w->timeout_s == 0)
+        return;
+    if (w->flaw == QM_WATCHDOG_HAS_DISK)
+        cli_find(x, severity, "cluster",
+                 g_strdup_printf("%s is set, but SBD has a disk: a node that "
+                                 "still reaches it counts as fenced and keeps "
+                                 "running",
+                                 property),
+                 g_strdup_printf("crm_attribute --type crm_config --name %s "
+                                 "--delete   # and use fence_sbd",
+                                 property));
+    else if (w->flaw == QM_WATCHDOG_SLOW_QUORUM)
+        cli_find(x, severity, "cluster",
+                 g_strdup_printf("the quorum device's sync_timeout exceeds the "
+                                 "watchdog's %u s: a node without quorum "
+                                 "counts as fenced and keeps running",
+                                 w->timeout_s),
+                 g_strdup("lower quorum.device.sync_timeout: see "
+                          "doc/guides/sbd.md"));
+    else if (w->wait_s < w->need_s)
+        cli_find(x, CLI_WARNING, "cluster",
+                 g_strdup_printf("a node may take %u s to reset itself, and "
+                                 "counts as fenced after %u s: VMs wait for "
+                                 "the reset, but other resources do not",
+                                 w->need_s, w->wait_s),
+                 g_strdup_printf("crm_attribute --type crm_config --name %s "
+                                 "--update %us",
+                                 property, w->need_s));
+}
+
+static void
+check_two_nodes(cli_examination *x)
+{
+    if (x->patient->corosync.two_node && x->patient->sbd.disks->len == 0)
+        cli_find(x, CLI_ERROR, "cluster",
+                 g_strdup("SBD without a disk needs three votes: when one of "
+                          "the two nodes fails or stops, the other is reset"),
+                 g_strdup("add a quorum device: see doc/guides/sbd.md"));
+}
+
 void
 cli_check_sbd(cli_examination *x)
 {
@@ -229,6 +235,8 @@ cli_check_sbd(cli_examination *x)
                  g_strdup("the watchdog is the kernel's softdog: it does not "
                           "help when the kernel itself hangs"),
                  NULL);
+    check_watchdog_fencing(x);
+    check_two_nodes(x);
     for (guint i = 0; i < s->disks->len; i++)
         check_disk(x, s->disks->pdata[i]);
 }
@@ -282,11 +290,12 @@ cli_check_boards(cli_examination *x)
         else
             others++;
     }
-    if (boards == 0 || others > 0 || cli_has_watchdog(p))
+    if (boards == 0 || others > 0 || qm__watchdog_property(p->cib) != NULL)
         return;
-    cli_find(x, CLI_INFO, "cluster",
-             g_strdup("nodes are fenced only through their own BMCs: one that "
-                      "loses power together with its BMC cannot be fenced, and "
-                      "its VMs stay down"),
-             g_strdup("add SBD as a second level: see doc/guides/sbd.md"));
+    cli_find(
+        x, CLI_INFO, "cluster",
+        g_strdup("nodes are fenced only through their own BMCs: one that "
+                 "loses power together with its BMC cannot be fenced, and "
+                 "its VMs stay down"),
+        g_strdup("add the watchdog as a second level: see doc/guides/sbd.md"));
 }

@@ -28,6 +28,8 @@ const cli_check cli_checks[] = {
      .run = cli_check_maintenance},
     {"detection", "how long it takes to detect a node failure",
      CLI_NEEDS_CLUSTER, .run = cli_check_detection},
+    {"links", "the failure of one network fences no node", CLI_NEEDS_CLUSTER,
+     .run = cli_check_links},
     {"nodes", "all nodes are online and may run VMs", CLI_NEEDS_CLUSTER,
      .run = cli_check_nodes},
     {"attributes", "Pacemaker's attribute manager runs on every node",

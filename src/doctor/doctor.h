@@ -18,6 +18,7 @@
 #include "storage/scsi/attached.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
+#include "pacemaker/sbd.h"
 #include "rating/facts.h"
 
 typedef enum {
@@ -104,6 +105,7 @@ typedef struct {
     char *watchdog;   /* "/dev/null": none */
     bool soft;        /* the kernel's own */
     GPtrArray *disks; /* cli_sbd_disk; NULL: not looked at */
+    qm_watchdog fencing;
 } cli_sbd;
 
 /* All that was seen.  What could not be asked is NULL, with an error. */
@@ -113,6 +115,7 @@ typedef struct {
     GError *cluster_error;
     char *self;                      /* this node's name; NULL */
     uint32_t token_ms, consensus_ms; /* 0: not known */
+    qm_corosync corosync;            /* all zero: not known */
     GArray *managers;    /* uint32_t: nodes with an attribute manager; NULL */
     GPtrArray *unfenced; /* char *: nodes that no device can fence */
     GPtrArray *looks;    /* qm_vm_report: each VM's vault; NULL: @looks_error */
@@ -247,8 +250,6 @@ bool cli_round_take(const char *text, uint64_t question, const char *node,
 /* --- the checks --- */
 
 /* doctor-cluster.c */
-/* Do nodes that are cut off end themselves? */
-bool cli_has_watchdog(const cli_patient *p);
 void cli_check_cluster(cli_examination *x);
 void cli_check_stonith_enabled(cli_examination *x);
 void cli_check_stonith_devices(cli_examination *x);
@@ -256,6 +257,7 @@ void cli_check_stonith_nodes(cli_examination *x);
 void cli_check_quorum(cli_examination *x);
 void cli_check_maintenance(cli_examination *x);
 void cli_check_detection(cli_examination *x);
+void cli_check_links(cli_examination *x);
 void cli_check_nodes(cli_examination *x);
 void cli_check_attributes(cli_examination *x);
 void cli_check_node_daemon(cli_examination *x);

@@ -23,6 +23,8 @@ typedef enum {
     QM_EV_FAILOVER_FINISHED,
     QM_EV_LIBVIRT_DOWN,
     QM_EV_LIBVIRT_UP,
+    QM_EV_LINK_DOWN,
+    QM_EV_LINK_UP,
     QM_EV_QUORUM_LOST,
     QM_EV_QUORUM_REGAINED,
     QM_EV_VM_LOST,
@@ -71,6 +73,7 @@ typedef enum {
     QM_TOPIC_NODE,
     QM_TOPIC_RECOVERY,
     QM_TOPIC_LIBVIRT,
+    QM_TOPIC_LINK,
     /* The subject is a VM's resource: */
     QM_TOPIC_VM,
     QM_TOPIC_STALL,

@@ -27,6 +27,9 @@
  *   shows that the owner's clock or this node's is wrong.
  * - Pacemaker's history was cleaned: a fencing that this node has noted counts
  *   like one of the history, for records of the boot that it ended.
+ * - Watchdog fencing is only a wait (sbd.c).  It counts once the reset is
+ *   certain, and not for a member whose boot is unknown: sbd does not reset a
+ *   node on which Pacemaker was stopped.
  * - Its boot: both times are the owner's own clock.  A boot published before
  *   the record was written is a leftover of an earlier boot: no proof.
  * - Released: the owner's own word for exactly this generation; generations
@@ -41,6 +44,7 @@
 #include "base/fail.h"
 #include "internal.h"
 #include "placement.h"
+#include "sbd.h"
 #include "base/timeouts.h"
 
 #define POLL_MIN  (50 * QM_MS)
@@ -109,11 +113,18 @@ qm__gone_decide(const qm_record *record, const qm_seen *seen)
     return QM_GONE_NO;
 }
 
+static void
+forget_fencing(qm_seen *seen)
+{
+    seen->fenced_us = seen->noted_us = 0;
+}
+
 /* Cheap evidence first; attributes (processes) only when that is no proof. A
  * member's boot may refute it. */
 static bool
 look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
-     int64_t deadline, qm_seen *seen, GError **error)
+     const qm_watchdog *watchdog, int64_t deadline, qm_seen *seen,
+     GError **error)
 {
     const char *name = record->owner.name;
     g_autoptr(qm_cib) nodes = NULL;
@@ -124,15 +135,25 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
                                   error))
         return false;
     qm__noted_fencing(name, &seen->noted_us, seen->noted_boot);
+    if (!qm__watchdog_has_fired(watchdog, last_fencing(record, seen),
+                                seen->now_us)) {
+        seen->fencing = !qm__watchdog_is_broken(watchdog);
+        forget_fencing(seen);
+    }
     if (!seen->member && qm__gone_decide(record, seen) != QM_GONE_NO)
         return true;
     if (!qm__cib_load_nodes(deadline, &nodes, error))
         return false;
     seen->removed = qm__cib_node(nodes, name) == NULL;
     seen->released = qm__attribute_released(nodes, name, vm_uuid);
-    return !seen->member ||
-           qm__attribute_boot(name, deadline, &seen->boot_known, seen->boot,
-                              &seen->boot_time_us, error);
+    if (!seen->member)
+        return true;
+    if (!qm__attribute_boot(name, deadline, &seen->boot_known, seen->boot,
+                            &seen->boot_time_us, error))
+        return false;
+    if (watchdog->relied_on && !seen->boot_known)
+        forget_fencing(seen);
+    return true;
 }
 
 static char *
@@ -145,7 +166,8 @@ wall_clock(int64_t time_us)
 }
 
 static char *
-explain(const qm_record *record, const qm_seen *seen, qm_gone gone)
+explain(const qm_record *record, const qm_seen *seen,
+        const qm_watchdog *watchdog, qm_gone gone)
 {
     g_autofree char *fenced = wall_clock(last_fencing(record, seen));
     g_autofree char *since = wall_clock(record->time_us);
@@ -174,6 +196,15 @@ explain(const qm_record *record, const qm_seen *seen, qm_gone gone)
             "%s %s: it is in the cluster, and was neither fenced "
             "nor rebooted since %s",
             name, qm__cause_text(QM_CAUSE_OWNER_ALIVE), since);
+    if (qm__watchdog_is_broken(watchdog))
+        return g_strdup_printf(
+            "%s may still run: SBD is set up so that the "
+            "watchdog does not reset it; see quickmig doctor",
+            name);
+    if (watchdog->relied_on)
+        return g_strdup_printf("%s is lost, but was not fenced since %s: power "
+                               "it off, then stonith_admin --confirm %s",
+                               name, since, name);
     return g_strdup_printf("%s is lost, but was not fenced since %s: "
                            "stonith_admin --fence %s, or if it is powered off, "
                            "--confirm %s",
@@ -218,6 +249,7 @@ gone_now(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
          int64_t deadline, qm_seen *seen, bool *ret_gone, char **ret_why,
          GError **error)
 {
+    qm_watchdog watchdog;
     qm_gone gone;
 
     *seen = (qm_seen){.now_us = g_get_real_time()};
@@ -227,13 +259,14 @@ gone_now(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
         self_gone(c, record, ret_gone, ret_why);
         return true;
     }
-    if (!look(c, vm_uuid, record, deadline, seen, error))
+    if (!qm__watchdog_load(NULL, deadline, &watchdog, error) ||
+        !look(c, vm_uuid, record, &watchdog, deadline, seen, error))
         return qm__fail_prefixed(
             error,
             "cannot verify that %s has stopped the VM: ", record->owner.name);
     gone = qm__gone_decide(record, seen);
     *ret_gone = gone != QM_GONE_NO;
-    *ret_why = explain(record, seen, gone);
+    *ret_why = explain(record, seen, &watchdog, gone);
     return true;
 }
 

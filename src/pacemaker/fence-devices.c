@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "fence-devices.h"
 #include "internal.h"
+#include "sbd.h"
 
 bool
 qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
@@ -46,15 +47,29 @@ names_node(const char *hosts, const char *node)
     return false;
 }
 
+bool
+qm__watchdog_covers(const qm_cib *cib, const char *node)
+{
+    QM_EACH (r, cib->primitives) {
+        const char *hosts = qm__attr(r->params, "pcmk_host_list");
+
+        if (qm__rsc_is_a(r, "stonith", NULL, "fence_watchdog") &&
+            hosts != NULL && !names_node(hosts, node))
+            return false;
+    }
+    return qm__watchdog_property(cib) != NULL;
+}
+
 /* The local fencer omits devices that may not run on this node, and a device is
- * usually banned from the node that it fences. */
+ * usually banned from the node that it fences.  It also omits other nodes'
+ * watchdogs. */
 static bool
 lacks_running_device(const char *node, int64_t deadline)
 {
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_status) status = NULL;
 
-    if (!qm__cib_load(deadline, &cib, NULL) ||
+    if (!qm__cib_load(deadline, &cib, NULL) || qm__watchdog_covers(cib, node) ||
         !qm__status_load(deadline, &status, NULL))
         return false;
     QM_EACH (r, status->resources) {

@@ -9,11 +9,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
+#include "pacemaker/model/cib-model.h"
 
 /* When the node @name was last fenced (0: never), and whether it is now. */
 bool
 qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
                     bool *ret_fencing, GError **error);
+/* Does Pacemaker rely on @node's watchdog if no device fences it?  Pure. */
+bool qm__watchdog_covers(const qm_cib *cib, const char *node);
 /* Can no device fence @node?  False if the fencer cannot be queried. */
 bool qm__lacks_fence_device(const char *node, int64_t deadline);
 /* The output of "sbd dump"; NULL: unreadable.  The caller frees. */

@@ -32,6 +32,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster-noted.c \
 	src/pacemaker/cluster.c \
 	src/pacemaker/cluster.h \
+	src/pacemaker/corosync-state.c \
+	src/pacemaker/corosync-state.h \
 	src/pacemaker/drain-record.c \
 	src/pacemaker/drain-record.h \
 	src/pacemaker/edit/agent-swap.c \
@@ -89,6 +91,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/read-cache.h \
 	src/pacemaker/rest.c \
 	src/pacemaker/rest.h \
+	src/pacemaker/sbd.c \
+	src/pacemaker/sbd.h \
 	src/pacemaker/settle.c \
 	src/pacemaker/settle.h \
 	src/pacemaker/simulate/effect-cause.c \

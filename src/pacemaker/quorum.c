@@ -3,13 +3,14 @@
 /*
  * votequorum's threshold already reflects two_node, a quorum device and
  * last_man_standing.  auto_tie_breaker is assumed to have its default, the
- * lowest node id.
+ * lowest node id.  SBD without a disk does not accept two_node's quorum of one.
  */
 #include "config.h"
 #include <string.h>
 #include "base/fail.h"
 #include "internal.h"
 #include "quorum.h"
+#include "sbd.h"
 
 static guint64
 number_after(const char *text, const char *label)
@@ -20,7 +21,8 @@ number_after(const char *text, const char *label)
 }
 
 bool
-qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error)
+qm__quorum_parse(const char *text, bool diskless_sbd, GStrv *ret_ids,
+                 GError **error)
 {
     guint64 expected = number_after(text, "\nExpected votes:");
     guint64 total = number_after(text, "\nTotal votes:");
@@ -29,6 +31,8 @@ qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error)
     g_autoptr(GStrvBuilder) ids = g_strv_builder_new();
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
 
+    if (diskless_sbd && strstr(text, " 2Node") != NULL)
+        quorum = total;
     for (char **line = lines; *line != NULL; line++) {
         char *end;
         guint64 id = g_ascii_strtoull(*line, &end, 10);
@@ -56,7 +60,7 @@ qm__quorum_needs(int64_t deadline, GStrv *ret_ids, GError **error)
     int code; /* not 0 without quorum, too */
 
     return qm__tool_run(argv, NULL, deadline, &code, &out, &err, error) &&
-           (qm__quorum_parse(out, ret_ids, NULL) ||
+           (qm__quorum_parse(out, qm__sbd_is_diskless(), ret_ids, NULL) ||
             qm__spawn_failed(argv[0], "read the votes", code, err, error));
 }
 

@@ -14,7 +14,8 @@
 /* The ids of the nodes without which the others have no quorum. */
 bool qm__quorum_needs(int64_t deadline, GStrv *ret_ids, GError **error);
 /* The pure part.  @text: printed by corosync-quorumtool -s.  CORRUPT. */
-bool qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error);
+bool qm__quorum_parse(const char *text, bool diskless_sbd, GStrv *ret_ids,
+                      GError **error);
 
 /* Is @id one of those @ids?  They may be NULL. */
 bool qm__quorum_depends_on(GStrv ids, uint32_t id);

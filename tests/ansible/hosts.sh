@@ -11,7 +11,7 @@
 #   on NAME COMMAND...        runs a command there
 #   plays BOOK [OPTION...]    the playbook succeeds; its output is in $LOG
 #   stops TEXT BOOK [OPTION...]   it fails with this message
-#   guest_create NODE NAME    starts a VM under plain libvirt
+#   guest_create NODE NAME [OPTION...]   starts a VM with virt-install
 #   guest_survived NAME       it still runs, and has booted only once
 #
 # QM_PACKAGES names a directory with packages that are already built.
@@ -120,6 +120,21 @@ host_add() {
         -a ! -e /dev/watchdog || fail "$name is not contained"
 }
 
+fake_watchdog() { # NAME
+    gcc -shared -fPIC -o "$1/root/usr/lib/fake-watchdog.so" \
+        "$QM_SRC/tests/ansible/fake-watchdog.c" || fail "cannot build the watchdog"
+    printf '[Service]\nEnvironment=LD_PRELOAD=/usr/lib/fake-watchdog.so\n' |
+        install -D -m 644 /dev/stdin "$1/root/etc/systemd/system/sbd.service.d/watchdog.conf"
+}
+
+# Its eth1 is 198.51.100.N, for a second link.
+watchdog_host_add() { # NAME
+    host_add "$1"
+    fake_watchdog "$1"
+    ip -n "$1" address add "198.51.100.${1#n}/24" dev eth1
+    ip -n "$1" link set eth1 up
+}
+
 on() {
     ssh -F "$TMPDIR/ssh_config" "192.0.2.${1#n}" "$(printf '%q ' "${@:2}")"
 }
@@ -169,7 +184,7 @@ guest_create() {
         --disk size=0.1,bus=ide --graphics vnc --noautoconsole \
         --boot kernel=/srv/quickmig/small \
         --serial "file,path=/srv/quickmig/$2.log" \
-        --xml ./devices/serial/source/@append=on || fail "cannot create $2"
+        --xml ./devices/serial/source/@append=on "${@:3}" || fail "cannot create $2"
     wait_until 30 grep -q ^TICK "shared/$2.log" || fail "$2 does not boot"
 }
 

@@ -28,10 +28,7 @@ step_ceph() (
 
 node_add() { # NAME
     host_add "$1" --bind="$DISK:/dev/sbd"
-    gcc -shared -fPIC -o "$1/root/usr/lib/fake-watchdog.so" \
-        "$QM_SRC/tests/ansible/fake-watchdog.c" || fail "cannot build the watchdog"
-    printf '[Service]\nEnvironment=LD_PRELOAD=/usr/lib/fake-watchdog.so\n' |
-        install -D -m 644 /dev/stdin "$1/root/etc/systemd/system/sbd.service.d/watchdog.conf"
+    fake_watchdog "$1"
 }
 
 step_hosts() {

@@ -18,11 +18,14 @@
 #
 # A test whose hosts need more than that defines, before pair_boot:
 #   pair_devices NODE         prints further arguments of this one's QEMU, one a line
+#
+# trio.sh makes them three.
 
 declare -A PAIR_PID=() PAIR_MONITOR=()
 PAIR_DISK=640M # of each host's own disk
 PAIR_SHARED=640M
 PAIR_CACHE='' # of hosts with these devices
+PAIR_NETWORKS=1 # further ones are 10.1.0.N and so on
 NODES=(n1 n2)
 HERE=n1
 
@@ -45,10 +48,15 @@ on() {
 
 # At the same time; fails if one of them does.
 on_both() { # FUNCTION...
-    local first
-    at n1 "$@" &
-    first=$!
-    at n2 "$@" && wait "$first"
+    local node pid others=() code=0
+    for node in "${NODES[@]}"; do
+        [[ $node != n2 ]] || continue
+        at "$node" "$@" &
+        others+=($!)
+    done
+    at n2 "$@" || return
+    for pid in "${others[@]}"; do wait "$pid" || code=$?; done
+    return $code
 }
 
 other_of() {
@@ -60,13 +68,19 @@ _pair_devices() { # NODE
 }
 
 # The cable between them is a pair of UDP ports, which does not mind who is there.
+_pair_cables() { # NUMBER
+    printf '%s\n' \
+        -netdev "socket,id=pair,localaddr=127.0.0.1:700$1,udp=127.0.0.1:700$((3 - $1))" \
+        -device "virtio-net-pci,netdev=pair,mac=52:54:00:00:77:0$1,romfile=,addr=0x10"
+}
+
 # Devices with an address of their own come behind host_start's.
 _pair_start() { # NODE [ARGUMENT...]
-    local i=${1#n} dir=$TMPDIR/$1 devices=()
+    local i=${1#n} dir=$TMPDIR/$1 devices=() cables=()
     mapfile -t devices < <(_pair_devices "$1")
+    mapfile -t cables < <(_pair_cables "$i")
     at "$1" host_start "$dir/host.qcow2" -uuid "00000000-0000-4000-8000-00000000000$i" \
-        -netdev "socket,id=pair,localaddr=127.0.0.1:700$i,udp=127.0.0.1:700$((3 - i))" \
-        -device "virtio-net-pci,netdev=pair,mac=52:54:00:00:77:0$i,romfile=,addr=0x10" \
+        "${cables[@]}" \
         -drive "file=$dir/data.qcow2,format=qcow2,if=none,id=data,cache=unsafe" \
         -device virtio-blk-pci,drive=data,addr=0x11 \
         -drive "file=$TMPDIR/shared.img,format=raw,if=none,id=shared,cache=unsafe,file.locking=off" \
@@ -113,15 +127,18 @@ CONF
 # As an administrator does it after the installation.
 _pair_settle() { # NODE
     at "$1" host_put "$TMPDIR/corosync.conf" "$QM_SRC/tests/host/clock" /root/
-    on "$1" sh -es "$1" "${1#n}" <<'SH'
+    on "$1" sh -es "$1" "${1#n}" "$PAIR_NETWORKS" "${NODES[*]}" <<'SH'
 systemctl stop pacemaker corosync
 rm -f /var/lib/pacemaker/cib/*
 echo "$1" >/etc/hostname
 hostname "$1"
-printf '127.0.0.1 localhost\n10.0.0.1 n1\n10.0.0.2 n2\n' >/etc/hosts
-printf 'auto eth1\niface eth1 inet static\n    address 10.0.0.%s/24\n' "$2" \
-    >>/etc/network/interfaces
-ifup eth1
+echo 127.0.0.1 localhost >/etc/hosts
+for node in $4; do echo "10.0.0.${node#n} $node"; done >>/etc/hosts
+for i in $(seq "$3"); do
+    printf 'auto eth%s\niface eth%s inet static\n    address 10.%s.0.%s/24\n' \
+        "$i" "$i" $((i - 1)) "$2" >>/etc/network/interfaces
+    ifup "eth$i"
+done
 mv /root/corosync.conf /etc/corosync/
 mv /root/clock /usr/sbin/
 cat >/etc/systemd/system/clock.service <<UNIT
@@ -139,7 +156,7 @@ SH
 }
 
 _pair_is_one() {
-    host_waits 400 'crm_mon --one-shot | grep -q "Online: \[ n1 n2 \]"'
+    host_waits 400 "crm_mon --one-shot | grep -qF 'Online: [ ${PAIR_MEMBERS:-${NODES[*]}} ]'"
 }
 
 # Both are kept as host_keep does it, before their cluster runs.
@@ -191,7 +208,7 @@ pair_boot() {
     local sum node
     PAIR_CACHE=$HOST_CACHE/pair/$PAIR_DISK-$(_pair_devices n1 | sed "s|$TMPDIR|.|g" | sha1sum |
         cut -c 1-12)
-    mkdir -p "$TMPDIR"/{n1,n2} "$PAIR_CACHE"
+    mkdir -p "${NODES[@]/#/$TMPDIR/}" "$PAIR_CACHE"
     truncate -s $PAIR_SHARED "$TMPDIR/shared.img"
     _pair_conf >"$TMPDIR/corosync.conf"
     cleanup_fn _pair_end
@@ -199,7 +216,7 @@ pair_boot() {
     flock 9
     sum=$({
         cat "$HOST_CACHE/sum" "$TMPDIR/corosync.conf" "$QM_SRC/tests/host/clock"
-        declare -f host_start _pair_start _pair_settle _pair_keep
+        declare -f host_start _pair_cables _pair_start _pair_settle _pair_keep
         echo "$PAIR_DISK $PAIR_SHARED"
     } | sha1sum)
     [[ -e $PAIR_CACHE/sum && $(<"$PAIR_CACHE/sum") == "$sum" ]] || _pair_keep "$sum" 9>&-
@@ -252,7 +269,7 @@ _page_commands() { # PAGE HEADING
 
 _follow_one() { # COMMAND
     local function=(on "$HERE")
-    [[ $1 != *'# on both nodes'* ]] || function=(on_both on_host)
+    [[ $1 != *'# on both nodes'* && $1 != *'# on every node'* ]] || function=(on_both on_host)
     step "# $1"
     "${function[@]}" sh -c "$1" </dev/null >"$TMPDIR/said" ||
         fail "the page's command fails: $1"

@@ -189,6 +189,66 @@ sbd(void **state)
     }
 }
 
+static void
+watchdog_only(void **state)
+{
+    static const struct {
+        const char *devices, *wait;
+        qm_corosync corosync;
+        const char *disks, *found;
+    } cases[] = {
+        {"", "20s", {0}, NULL, ""},
+        {"fence_ipmilan fence_watchdog", "20s", {.sync_ms = 5000}, NULL, ""},
+        {"", "10s", {0}, NULL, "warning of cluster "},
+        {"", "20s", {.sync_ms = 30000}, NULL, "error of cluster "},
+        {"", "20s", {.two_node = true}, NULL, "error of cluster "},
+        {"", "20s", {0}, "/dev/vdb", "error of cluster "},
+        {"fence_sbd", "20s", {0}, "/dev/vdb", "warning of cluster "},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autofree char *property = g_strdup_printf(
+            "name='stonith-watchdog-timeout' value='%s'", cases[i].wait);
+        g_autofree char *cib = cib_of(cases[i].devices, property, "{}");
+        g_autoptr(GPtrArray) disks = g_ptr_array_new();
+        g_autoptr(qm_cib) model = NULL;
+        cli_patient p = {.corosync = cases[i].corosync,
+                         .sbd = {.runs = true,
+                                 .watchdog = (char *) "/dev/watchdog",
+                                 .disks = disks}};
+        g_autofree char *text = NULL;
+
+        assert_true(qm__cib_parse(cib, &model, NULL));
+        p.sbd.fencing =
+            qm__watchdog_evaluate(model, "10", cases[i].disks, &p.corosync);
+        text = found(&p, cib, cli_check_sbd);
+        assert_string_equal(text, cases[i].found);
+    }
+}
+
+/* A single link must not change doctor's exit code. */
+static void
+links(void **state)
+{
+    static const struct {
+        qm_corosync corosync;
+        const char *found;
+    } cases[] = {
+        {{.links = 0}, ""},
+        {{.links = 1}, "info of cluster "},
+        {{.links = 2}, ""},
+        {{.links = 2, .failed = "link 1 to n2"}, "warning of n1 "},
+    };
+    g_autofree char *cib = cib_of("", "name='x'", "{}");
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        cli_patient p = {.self = (char *) "n1", .corosync = cases[i].corosync};
+        g_autofree char *text = found(&p, cib, cli_check_links);
+
+        assert_string_equal(text, cases[i].found);
+    }
+}
+
 /* n2's clock is @off µs ahead; its answer comes after @took µs. */
 static char *
 of_clock(int64_t off, int64_t took)
@@ -288,6 +348,8 @@ main(void)
         cmocka_unit_test(boards),
         cmocka_unit_test(one_after_the_other),
         cmocka_unit_test(sbd),
+        cmocka_unit_test(watchdog_only),
+        cmocka_unit_test(links),
         cmocka_unit_test(clocks),
         cmocka_unit_test(versions),
         cmocka_unit_test(hardware_that_cannot_migrate),

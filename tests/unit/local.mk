@@ -206,6 +206,10 @@ check_PROGRAMS += tests/unit/cluster_gone_test
 TESTS += tests/unit/cluster_gone_test
 tests_unit_cluster_gone_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/sbd_watchdog_test
+TESTS += tests/unit/sbd_watchdog_test
+tests_unit_sbd_watchdog_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/cib_given_test
 TESTS += tests/unit/cib_given_test
 tests_unit_cib_given_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

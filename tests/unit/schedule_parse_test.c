@@ -162,14 +162,29 @@ which_nodes_quorum_needs(void **state)
         g_auto(GStrv) ids = NULL;
         g_autofree char *all = NULL;
 
-        CHECK_OK(qm__quorum_parse(cases[i].text, &ids, &err));
+        CHECK_OK(qm__quorum_parse(cases[i].text, false, &ids, &err));
         all = g_strjoinv(" ", ids);
         assert_string_equal(all, cases[i].ids);
     }
-    CHECK_FAILS(qm__quorum_parse("", &none, &err), QM_ERROR_CORRUPT);
-    CHECK_FAILS(
-        qm__quorum_parse(VOTES(3, 2, 2, "Quorate", "0x1 1 n1\n"), &none, &err),
-        QM_ERROR_CORRUPT);
+    CHECK_FAILS(qm__quorum_parse("", false, &none, &err), QM_ERROR_CORRUPT);
+    CHECK_FAILS(qm__quorum_parse(VOTES(3, 2, 2, "Quorate", "0x1 1 n1\n"), false,
+                                 &none, &err),
+                QM_ERROR_CORRUPT);
+}
+
+static void
+diskless_sbd_needs_both_of_two_nodes(void **state)
+{
+    g_auto(GStrv) two = NULL, three = NULL;
+
+    CHECK_OK(qm__quorum_parse(
+        VOTES(2, 2, 1, "2Node Quorate", MEMBER(1, 1) MEMBER(2, 1)), true, &two,
+        &err));
+    assert_int_equal(g_strv_length(two), 2);
+    CHECK_OK(qm__quorum_parse(
+        VOTES(3, 3, 2, "Qdevice", MEMBER(1, 1) MEMBER(2, 1) MEMBER(0, 1)), true,
+        &three, &err));
+    assert_int_equal(g_strv_length(three), 0);
 }
 
 int
@@ -181,6 +196,7 @@ main(void)
         cmocka_unit_test(where_it_ends),
         cmocka_unit_test(no_result),
         cmocka_unit_test(which_nodes_quorum_needs),
+        cmocka_unit_test(diskless_sbd_needs_both_of_two_nodes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

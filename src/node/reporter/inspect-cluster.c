@@ -301,6 +301,7 @@ end_leftovers(const round_state *r)
                    qm__cib_node(r->snapshot.cib, ev->subject) == NULL) {
             qm__problem_gone(r->in, 0, QM_EV_NODE_REMOVED, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_LIBVIRT_UP, ev->subject);
+            qm__problem_gone(r->in, 0, QM_EV_LINK_UP, ev->subject);
         } else if (ev->topic >= QM_TOPIC_VM &&
                    qm__cib_primitive(r->snapshot.cib, ev->subject) == NULL) {
             end_problems(r->in, ev->subject);

@@ -53,6 +53,7 @@ void qm__inspect_restarts(qm_inspection *in, const qm_cib *cib);
 
 /* The errands; each gets its qm_inspection. */
 void qm__inspect_cluster(void *inspection);
+void qm__inspect_links(void *inspection);
 void qm__inspect_notes(void *inspection);
 void qm__inspect_storage(void *inspection);
 

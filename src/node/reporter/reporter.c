@@ -44,7 +44,7 @@ typedef struct {
     int64_t token; /* corosync notices a failure after that time */
     qm_replica replica;
     qm_outbox outbox;
-    qm_inspection cluster, storage, notes;
+    qm_inspection cluster, storage, notes, links;
     GHashTable *left; /* for the next inspection */
     int64_t cib_read_at, settled_at, witness_at;
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
@@ -191,6 +191,13 @@ inspect_notes(reporter *r)
     qm__errand_start(&r->notes.errand, qm__inspect_notes, &r->notes);
 }
 
+static void
+inspect_links(reporter *r)
+{
+    if (qm__errand_is_over(&r->links.errand) && qm__passed(r->links.due))
+        qm__errand_start(&r->links.errand, qm__inspect_links, &r->links);
+}
+
 /* Pacemaker starts quickmigd here only after it has stopped on a node that is
  * leaving.  If that node has lost its storage, it waits for our answer. */
 static void
@@ -225,6 +232,7 @@ serve(reporter *r)
                 start_inspections(r);
             else
                 inspect_notes(r);
+            inspect_links(r);
             qm__outbox_poll(&r->outbox, r->replica.log, r->changed);
             r->changed = false;
         }
@@ -252,6 +260,7 @@ prepare(reporter *r, GError **error)
                                                   g_free, g_free)},
         .storage = {.due = qm__deadline_in(FIRST_STORAGE),
                     .deep_due = qm__deadline_in(FIRST_VAULTS)},
+        .links = {.self = r->self.name},
         .cib_read_at = -CIB_EVERY,
         .witness_at = qm__deadline_in(WITNESS_EVERY),
         .changed = true,

@@ -41,6 +41,8 @@ qm__snapshot_add_reports(const qm_op_context *ctx, qm_snapshot *s)
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     (void) qm__cluster_get_told(QM_ATTRIBUTE_HEALTH, qm__op_deadline(ctx),
                                 &s->health, NULL); /* else unknown */
+    (void) qm__watchdog_load(s->cib, qm__op_deadline(ctx), &s->watchdog,
+                             NULL); /* likewise */
     if (may_lose_quorum(s->monitor))
         (void) qm__quorum_needs(qm__op_deadline(ctx), &s->quorum_needs,
                                 NULL); /* likewise */

@@ -10,6 +10,7 @@
 #include "rating/readiness.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
+#include "pacemaker/sbd.h"
 
 typedef struct {
     qm_cib *cib;
@@ -17,8 +18,9 @@ typedef struct {
     /* The nodes' reports; NULL until qm__snapshot_add_reports(). */
     qm_told *told;
     qm_readiness *readiness;
-    GHashTable *health;     /* node to its health report; NULL: unknown */
-    GStrv quorum_needs;     /* as qm__quorum_needs(); NULL: unknown */
+    GHashTable *health; /* node to its health report; NULL: unknown */
+    GStrv quorum_needs; /* as qm__quorum_needs(); NULL: unknown */
+    qm_watchdog watchdog;
     GHashTable *capacities; /* for qm__blockers_of_failover() */
 } qm_snapshot;
 

@@ -12,6 +12,7 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/drain-record.h"
 #include "pacemaker/quorum.h"
+#include "pacemaker/sbd.h"
 #include "ops/registry.h"
 #include "ops/lookup/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
@@ -298,9 +299,10 @@ check_quorum(const drain *d, GError **error)
            qm__refuse(
                error,
                "%s is in standby and runs no VM, but is NOT safe to switch "
-               "off: without its vote the other nodes would lose the quorum; "
+               "off: without its vote the other nodes would lose the quorum%s; "
                "start the missing nodes first (corosync-quorumtool -s)",
-               d->node);
+               d->node,
+               qm__sbd_is_diskless() ? ", and be reset with their guests" : "");
 }
 
 /* Before standby stops the node's quickmigd. */

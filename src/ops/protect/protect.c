@@ -24,6 +24,7 @@
 #include "vault/vault-pool.h"
 #include "ops/handover/snapshot-transfer.h"
 #include "engine/action/adopt.h"
+#include "pacemaker/sbd.h"
 
 typedef qm_protect_result protection;
 
@@ -52,9 +53,17 @@ static bool
 check_cluster(const qm_op_context *ctx, GError **error)
 {
     g_autoptr(qm_cib) cib = NULL;
+    qm_watchdog w;
 
-    return qm__cib_load(qm__op_deadline(ctx), &cib, error) &&
-           qm__require_managed(cib, error);
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
+        !qm__require_managed(cib, error))
+        return false;
+    if (qm__watchdog_is_unused(cib) ||
+        (qm__watchdog_load(cib, qm__op_deadline(ctx), &w, NULL) &&
+         qm__watchdog_is_broken(&w)))
+        qm__op_warn(ctx, "no VM can fail over, because watchdog fencing is not "
+                         "fully set up: see quickmig doctor");
+    return true;
 }
 
 static bool

@@ -90,6 +90,22 @@ cmap_get_uint32(cmap_handle_t handle, const char *key, uint32_t *ret)
     return CS_OK;
 }
 
+cs_error_t
+cmap_get_uint8(cmap_handle_t handle, const char *key, uint8_t *ret)
+{
+    uint32_t value = 0;
+    cs_error_t rc = cmap_get_uint32(handle, key, &value);
+
+    *ret = (uint8_t) value;
+    return rc;
+}
+
+cs_error_t
+cmap_initialize_map(cmap_handle_t *ret, cmap_map_t map)
+{
+    return cmap_initialize(ret);
+}
+
 /* --- quorum -------------------------------------------------------------- */
 
 cs_error_t

@@ -64,6 +64,8 @@ def configuration(module: AnsibleModule) -> dict[str, Any]:
         "cluster_name": name,
         "cluster_uuid": "".join(values("cluster_uuid")),
         "members": values("name"),
+        "links": len(set(re.findall(rb"(?m)^\s*ring(\d)_addr:", conf))),
+        "quorum_sync_timeout": "".join(values("sync_timeout")),
         "quorum_device": "".join(values("host")),
         "has_resources": has_resources,
         "sbd": bool(
@@ -72,10 +74,12 @@ def configuration(module: AnsibleModule) -> dict[str, Any]:
     }
 
 
+def is_active(module: AnsibleModule, unit: str) -> bool:
+    return module.run_command(["systemctl", "is-active", unit])[0] == 0
+
+
 def pacemaker(module: AnsibleModule) -> dict[str, Any]:
-    running = (
-        module.run_command(["systemctl", "is-active", "pacemaker"])[0] == 0
-    )
+    running = is_active(module, "pacemaker")
     status = cib = ElementTree.Element("none")
     if running:
         status = ElementTree.fromstring(
@@ -93,6 +97,13 @@ def pacemaker(module: AnsibleModule) -> dict[str, Any]:
         "running": running,
         "online": sorted(set(nodes("online")) - set(nodes("pending"))),
         "standby": nodes("standby"),
+        "sbd_runs": is_active(module, "sbd"),
+        "watchdog_wait": "".join(
+            pair.attrib["value"]
+            for pair in cib.iterfind(
+                ".//crm_config//nvpair[@name='stonith-watchdog-timeout']"
+            )
+        ),
         "fence_levels": [n.get("id") for n in cib.iter("fencing-level")],
         "fence_devices": {
             device.get("id"): [

@@ -14,6 +14,7 @@
 #include "nfs-takeover.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/nfs-clients.h"
+#include "pacemaker/sbd.h"
 #include "storage/nfs-lease.h"
 
 #define SERVER_AT_MOST (10 * QM_S)
@@ -43,6 +44,22 @@ is_still_out(void *opaque, GError **error)
     return quorate && !member;
 }
 
+static bool
+await_watchdog(const fenced_node *f, GError **error)
+{
+    qm_watchdog w;
+
+    if (!qm__watchdog_load(NULL, f->t->deadline, &w, error))
+        return false;
+    while (!qm__watchdog_has_fired(&w, f->fenced_us, g_get_real_time())) {
+        if (qm__watchdog_is_broken(&w) || qm__passed(f->t->deadline))
+            return qm__fail(error, QM_ERROR_REFUSED,
+                            "its watchdog may not have reset it");
+        g_usleep(POLL);
+    }
+    return true;
+}
+
 /* Fencing can complete before corosync removes the node. */
 static bool
 may_end(fenced_node *f, GError **error)
@@ -53,6 +70,8 @@ may_end(fenced_node *f, GError **error)
     if (f->client->twin != NULL)
         return qm__fail(error, QM_ERROR_REFUSED, "%s has the same client name",
                         f->client->twin);
+    if (!await_watchdog(f, error))
+        return false;
     while (!qm__passed(until) && !is_still_out(f, NULL))
         g_usleep(POLL);
     return is_still_out(f, error);

@@ -4,6 +4,7 @@
 # guides/ansible.md describes these variables.
 quickmig_cluster_name: vms
 quickmig_address: "{{ ansible_host | default(inventory_hostname) }}"
+quickmig_address2: ""
 quickmig_package_dir: ""
 quickmig_cockpit: true
 
@@ -13,6 +14,7 @@ quickmig_bmc_password: ""
 quickmig_bmc_agent: fence_ipmilan
 quickmig_bmc_options: "{{ {'lanplus': 1} if quickmig_bmc_agent == 'fence_ipmilan' else {} }}"
 quickmig_sbd_device: ""
+quickmig_watchdog_fencing: false
 quickmig_watchdog: /dev/watchdog
 
 quickmig_nfs: ""

@@ -35,6 +35,8 @@
 - name: Publish the host's settings
   ansible.builtin.set_fact:
     quickmig_ip: "{{ quickmig_address }}"
+    quickmig_ip2: "{{ quickmig_address2 }}"
+    quickmig_resets_itself: "{{ quickmig_uses_watchdog }}"
     quickmig_fencing:
       bmc: "{{ quickmig_bmc }}"
       agent: "{{ quickmig_bmc_agent }}"
@@ -92,10 +94,19 @@
         fail_msg: "{{ inventory_hostname }} has the host name {{ quickmig_node.hostname }}. Use that in the inventory."
         quiet: true
 
+    - name: Check the second link
+      ansible.builtin.assert:
+        that:
+          - (quickmig_address2 == '') == (hostvars[quickmig_leader].quickmig_ip2 == '')
+          - quickmig_address2 in [''] + ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses
+          - quickmig_address2 != quickmig_address
+        fail_msg: Set quickmig_address2 on all nodes or on none, to another IP address of that node.
+        quiet: true
+
     - name: Require fencing
       ansible.builtin.assert:
-        that: (quickmig_bmc_password != '' if quickmig_bmc else quickmig_sbd_device != '')
-        fail_msg: Set quickmig_bmc and quickmig_bmc_password, or quickmig_sbd_device.
+        that: (quickmig_bmc_password != '' if quickmig_bmc else quickmig_sbd_device != '' or quickmig_uses_watchdog)
+        fail_msg: Set quickmig_bmc and quickmig_bmc_password, quickmig_watchdog_fencing, or quickmig_sbd_device.
         quiet: true
 
     - name: Refuse a BMC that is listed twice
@@ -113,9 +124,49 @@
           - quickmig_sbd_device == hostvars[quickmig_leader].quickmig_fencing.sbd
           - not quickmig_existing.has_resources or quickmig_existing.sbd == (quickmig_sbd_device != '')
         fail_msg: >-
-          quickmig_sbd_device must be the same on all nodes. Turning SBD on or off in an existing
-          cluster needs a restart, which this playbook does not do; see guides/sbd.md.
+          quickmig_sbd_device must be the same on all nodes. This playbook does not add it to
+          an existing cluster, or remove it; see guides/sbd.md.
         quiet: true
+
+    - name: Check the watchdog setting
+      ansible.builtin.assert:
+        that:
+          - quickmig_uses_watchdog == hostvars[quickmig_leader].quickmig_resets_itself
+          - not (quickmig_uses_watchdog and quickmig_sbd_device != '')
+        fail_msg: quickmig_watchdog_fencing must be the same on all nodes, and excludes quickmig_sbd_device.
+        quiet: true
+
+    - name: Check the requirements of watchdog fencing
+      when: quickmig_uses_watchdog
+      block:
+        - name: Require a majority after any split
+          ansible.builtin.assert:
+            that: quickmig_names | length is odd or quickmig_arbiters | length > 0
+            fail_msg: Watchdog fencing needs an odd number of nodes, or a host in quickmig_quorum.
+            quiet: true
+
+        # Without a quorum device, pcs would have to stop the cluster for its tie breaker.
+        - name: Check that nodes can be added
+          ansible.builtin.assert:
+            that: >-
+              not quickmig_existing.configured or quickmig_new | length == 0
+              or (quickmig_existing.sbd_runs and quickmig_existing.quorum_device != '')
+            fail_msg: >-
+              Add the nodes before you set quickmig_watchdog_fencing. Once it is on, new nodes need
+              a quorum device, from an earlier run.
+            quiet: true
+
+        - name: Look for the watchdog
+          ansible.builtin.stat:
+            path: "{{ quickmig_watchdog }}"
+            follow: true
+          register: quickmig_device
+
+        - name: Require the watchdog
+          ansible.builtin.assert:
+            that: quickmig_device.stat.ischr | default(false) and quickmig_watchdog != '/dev/null'
+            fail_msg: "{{ inventory_hostname }} has no watchdog {{ quickmig_watchdog }}; see guides/sbd.md."
+            quiet: true
 
     - name: Require the bridge
       ansible.builtin.assert:

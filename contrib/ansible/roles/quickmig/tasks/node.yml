@@ -65,6 +65,10 @@
 - name: Form the cluster
   ansible.builtin.import_tasks: cluster.yml
 
+- name: Set up watchdog fencing
+  ansible.builtin.include_tasks: watchdog.yml
+  when: quickmig_uses_watchdog
+
 - name: Configure fencing
   ansible.builtin.include_tasks: fencing.yml
   when: inventory_hostname == quickmig_leader

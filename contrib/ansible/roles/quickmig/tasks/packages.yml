@@ -37,7 +37,7 @@
              + ([] if quickmig_package_dir else ['quickmig'] + (['cockpit-quickmig'] if quickmig_cockpit | bool else []))
              + (['cockpit', 'cockpit-machines', 'gir1.2-libosinfo-1.0', 'python3-gi', 'sudo'] if quickmig_cockpit | bool else [])
              + (['corosync-qdevice'] if quickmig_arbiters else [])
-             + (['sbd'] if quickmig_sbd_device else [])
+             + (['sbd'] if quickmig_sbd_device or quickmig_uses_watchdog else [])
              + (['nfs-common'] if quickmig_nfs else [])
              + (['ceph-common'] if quickmig_ceph else [])
              + (['bridge-utils'] if quickmig_bridge_port else []) }}

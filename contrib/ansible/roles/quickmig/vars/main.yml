@@ -8,6 +8,9 @@ quickmig_peer: "{{ quickmig_names | reject('eq', inventory_hostname) | first }}"
 quickmig_receivers: "{{ [quickmig_notify, quickmig_heartbeat] | flatten | select | list }}"
 quickmig_state_dir: /var/lib/quickmig-ansible
 quickmig_memory_secret: "{{ 'quickmig memory' | to_uuid }}"
+quickmig_uses_watchdog: "{{ quickmig_watchdog_fencing | bool }}"
+# sbd resets no node if sync_timeout exceeds the watchdog's timeout.
+quickmig_quorum_timeouts: timeout=3000 sync_timeout=5000
 quickmig_uses_directory: "{{ quickmig_nfs != '' or quickmig_ceph == '' }}"
 
 # quickmig comes before cockpit-quickmig, which depends on it.
@@ -18,7 +21,8 @@ quickmig_package_files: >-
 
 quickmig_is_controller: >-
   {{ quickmig_node.boot_id == lookup('file', '/proc/sys/kernel/random/boot_id', errors='ignore') }}
-quickmig_fencing_digest: "{{ quickmig_fencing | to_json(sort_keys=true) | hash('sha256') }}"
+quickmig_fencing_digest: >-
+  {{ (quickmig_fencing | to_json(sort_keys=true) ~ ('watchdog' if quickmig_uses_watchdog else '')) | hash('sha256') }}
 quickmig_package_names: "{{ quickmig_package_files | map('basename') | map('split', '_') | map('first') | list }}"
 
 # Since Debian 13, each fence agent has its own package, which also has its aliases.
