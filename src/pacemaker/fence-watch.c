@@ -28,6 +28,33 @@
 
 static GMainLoop *loop; /* the thread's */
 
+static GHashTable *notified; /* node to the time of its last fencing */
+G_LOCK_DEFINE_STATIC(notified);
+
+static void
+remember(const char *node)
+{
+    int64_t now = g_get_real_time();
+
+    G_LOCK(notified);
+    g_hash_table_insert(notified, g_strdup(node), g_memdup2(&now, sizeof now));
+    G_UNLOCK(notified);
+}
+
+int64_t
+qm__fencing_take_notified(const char *node)
+{
+    const int64_t *found;
+    int64_t time_us;
+
+    G_LOCK(notified);
+    found = g_hash_table_lookup(notified, node);
+    time_us = found != NULL ? *found : 0;
+    g_hash_table_remove(notified, node);
+    G_UNLOCK(notified);
+    return time_us;
+}
+
 static void
 on_fenced(stonith_t *fencer, stonith_event_t *event)
 {
@@ -38,6 +65,7 @@ on_fenced(stonith_t *fencer, stonith_event_t *event)
         (g_strcmp0(event->action, "off") != 0 &&
          g_strcmp0(event->action, "reboot") != 0))
         return;
+    remember(node);
     if (qm__cluster_note_fencing(node, qm__deadline_in(CALL_LIMIT), &why))
         qm__notice("%s was fenced: recorded", node);
     else
@@ -94,6 +122,7 @@ watch(gpointer unused)
 void
 qm__fencing_watch(void)
 {
+    notified = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     g_autoptr(GError) why = NULL;
     GThread *thread = g_thread_try_new("qm-fencing", watch, NULL, &why);
 

@@ -11,6 +11,9 @@
 
 /* Starts it.  It takes GLib's default main context for itself. */
 void qm__fencing_watch(void);
+/* When it last heard of a fencing of @node, by this node's clock; 0: not since
+ * the last call. */
+int64_t qm__fencing_take_notified(const char *node);
 /* A node may have booted: reads the boot IDs. */
 void qm__fencing_look(void);
 /* cluster-noted.c: does @cib have a boot ID that is not recorded here? */

@@ -7,14 +7,15 @@
 #include "config.h"
 #include "hints/storage-word.h"
 #include "inspection.h"
+#include "ops/diagnose/blocker.h"
 #include "ops/diagnose/cluster-status.h"
+#include "ops/diagnose/outage.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/failover.h"
 #include "pacemaker/fence-devices.h"
+#include "pacemaker/fence-watch.h"
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
-#include "ops/diagnose/blocker.h"
-#include "ops/diagnose/outage.h"
 
 #define PERIOD       (15 * QM_S)
 #define CALL_S       10
@@ -82,17 +83,38 @@ noted_fencing(const char *node)
     return fenced_us;
 }
 
+/* After a wrong clock, the log and the history have times in the future, which
+ * seem to cover every fencing.  One that this reporter has heard of since the
+ * node @left is news all the same.  0: none, or the log has no such time. */
+static int64_t
+hidden_fencing(const qm_inspection *in, const char *node, int64_t left)
+{
+    int64_t heard = qm__fencing_take_notified(node);
+    int64_t future = g_get_real_time() + QM_CLOCK_TOLERANCE;
+    bool ahead = false;
+
+    QM_EACH_IN (const qm_ev, ev, in->log) {
+        if (ev->time_us > future)
+            ahead = true;
+        else if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
+                 ev->time_us + QM_CLOCK_TOLERANCE >= left)
+            return 0;
+    }
+    return ahead && heard + QM_CLOCK_TOLERANCE >= left ? heard : 0;
+}
+
 /* 0: there is none that the log lacks. */
 static int64_t
-new_fencing(const qm_inspection *in, const char *node)
+new_fencing(const qm_inspection *in, const char *node, int64_t left)
 {
+    int64_t hidden_us = left != 0 ? hidden_fencing(in, node, left) : 0;
     int64_t fenced_us = 0, noted_us = noted_fencing(node);
     bool pending;
 
     (void) qm__fencing_history(node, qm__op_deadline(&context), &fenced_us,
                                &pending, NULL); /* or in the next round */
     fenced_us = MAX(fenced_us, noted_us);
-    return log_lacks(in, node, fenced_us) ? fenced_us : 0;
+    return log_lacks(in, node, fenced_us) ? fenced_us : hidden_us;
 }
 
 static void
@@ -135,7 +157,7 @@ static bool
 record_fencing(qm_inspection *in, const qm_status_node *n, int64_t left)
 {
     int64_t fenced = left != 0 || !n->online || qm__passed(in->deep_due)
-                         ? new_fencing(in, n->name)
+                         ? new_fencing(in, n->name, left)
                          : 0;
 
     if (fenced != 0)
