@@ -12,6 +12,7 @@
 #include "engine-private.h"
 #include "base/crash.h"
 #include "base/strv.h"
+#include "engine/outage/libvirt-outage.h"
 
 bool
 qm__engine_has(const qm_engine *e, qm_engine_flag flag)
@@ -139,10 +140,13 @@ qm__engine_report(qm_engine *e, const char *step, const char *format, ...)
 bool
 qm__engine_reconnect(qm_engine *e, const uint8_t *uuid, GError **error)
 {
+    int64_t slow = qm__deadline_in(QM_LIBVIRT_HANGS);
     g_autoptr(qm_vm) vm = NULL;
+    bool ok = qm__vm_open(e->params.hypervisor, uuid,
+                          qm__engine_call(e, e->t.end), &vm, error);
 
-    if (!qm__vm_open(e->params.hypervisor, uuid, qm__engine_call(e, e->t.end),
-                     &vm, error))
+    e->libvirt_was_away |= !ok || qm__passed(slow);
+    if (!ok)
         return false;
     qm__vm_close(e->vm);
     e->vm = g_steal_pointer(&vm);

@@ -59,6 +59,7 @@ struct qm_engine {
     bool locked_out;          /* so was its lock, in the last acquire */
     bool failed_over;         /* this start has taken it from a failed node */
     bool postponed;           /* this stop or migration is */
+    bool libvirt_was_away;    /* at some time during this action */
     qm_mount *was_full;       /* when this stop began; NULL: none was */
     char *vault_secret;       /* CHAP; NULL: none */
     qm_image_key *image_key;  /* NULL: not yet, or none */

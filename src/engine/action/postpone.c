@@ -205,7 +205,8 @@ qm__stop_give_way(qm_engine *e, GError **why)
 static GError *
 ask_libvirt(const qm_engine *e, const uint8_t *uuid)
 {
-    int64_t deadline = MIN(qm__deadline_in(5 * QM_S), qm__engine_half(e));
+    int64_t deadline =
+        MIN(qm__deadline_in(QM_LIBVIRT_HANGS), qm__engine_half(e));
     GError *why = NULL;
 
     if (qm__remaining(deadline) >= QM_S)
@@ -221,13 +222,16 @@ is_libvirt_blocked(const qm_engine *e, const uint8_t *uuid)
     return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
 }
 
+/* Also after an outage that has ended: it may have used up the action's time.
+ */
 static bool
 postpone_for_libvirt(qm_engine *e, const qm_local *vm, GError **error)
 {
-    g_autoptr(GError) why = ask_libvirt(e, vm->uuid);
+    g_autoptr(GError) why =
+        e->libvirt_was_away ? NULL : ask_libvirt(e, vm->uuid);
     g_autofree char *awaited = g_strconcat(LIBVIRT, e->params.hypervisor, NULL);
 
-    return why != NULL &&
+    return (e->libvirt_was_away || why != NULL) &&
            postpone(e, vm, awaited, "libvirt does not answer", error);
 }
 
