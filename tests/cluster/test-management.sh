@@ -55,6 +55,28 @@ wrong_clock() {
     vm_same_boot web
 }
 
+fencings_of_n3_are() { # COUNT
+    on n2 quickmig events --json |
+        jq -e "[.events[] | select(.type == \"node-fenced\" and .subject == \"n3\")] | length == $1" >/dev/null
+}
+
+# As if n1 had noted the first one while its clock was two hours ahead.
+fencing_in_the_future() {
+    say "a fencing is reported after one that is dated in the future"
+    [[ $(vm_node web) != n3 ]] || ends n1 0 quickmig move web n2
+    printf '[fenced]\nid=%032d@1\ntime_us=%s000000\n' 1 $(($(date +%s) + 7200)) |
+        on n1 tee /var/lib/quickmig/nodes/n3
+    lab pacemaker n3 stop
+    lab_wait_until 60 fencings_of_n3_are 1 || die "the first one is not reported"
+    lab pacemaker n3 start
+    lab_wait_until 60 has_event node-returned || die "n3 does not return"
+    on n1 stonith_admin --reboot n3
+    lab_wait_until 30 fencings_of_n3_are 2 || die "the second one is not reported"
+    lab_wait_until 60 daemon_runs n3 || die "n3 has no quickmigd"
+    cluster_idle
+    fencings_of_n3_are 2 || die "it is reported again"
+}
+
 # The gate needs the name to log in again, and a monitor to read the vault.
 lost_name() {
     local node disk vault
@@ -124,6 +146,7 @@ VM_VAULT[web]=$(lab lun create web-vault 512M)
 ends n1 0 quickmig protect web --vault "${VM_VAULT[web]}"
 ends n1 0 quickmig set web stop_action=shutdown
 cluster_idle
-[[ $# -gt 0 ]] || set -- frozen_array stopped_libvirtd returning_array wrong_clock lost_name
+[[ $# -gt 0 ]] || set -- frozen_array stopped_libvirtd returning_array wrong_clock lost_name \
+    fencing_in_the_future
 for step; do "$step"; done
 say ok
