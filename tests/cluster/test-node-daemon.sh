@@ -263,13 +263,18 @@ cib_copy() {
     lab_wait_until 30 _copy_answers || die "it is not started again"
 }
 
-_status_without_crm_mon() {
-    on "$HERE" sh -c 'mkdir -p /run/broken && ln -sf /bin/false /run/broken/crm_mon &&
-        PATH=/run/broken:$PATH quickmig status vm1'
-}
-
+# The second time, crm_mon is a script that only leaves a trace.
 _status_is_kept() {
-    on "$HERE" quickmig status vm1 && _status_without_crm_mon
+    on "$HERE" sh -es "$QM_LAB_DIR/spy" <<'SH'
+spy=$1
+mkdir -p $spy
+printf '#!/bin/sh\ntouch %s/ran\nexit 1\n' $spy >$spy/crm_mon
+chmod +x $spy/crm_mon
+rm -f $spy/ran
+quickmig status vm1
+PATH=$spy:$PATH quickmig status vm1
+test ! -e $spy/ran
+SH
 }
 
 status_cache() {
