@@ -72,6 +72,7 @@ fencing_in_the_future() {
     lab_wait_until 60 has_event node-returned || die "n3 does not return"
     on n1 stonith_admin --reboot n3
     lab_wait_until 30 fencings_of_n3_are 2 || die "the second one is not reported"
+    lab start n3
     lab_wait_until 60 daemon_runs n3 || die "n3 has no quickmigd"
     cluster_idle
     fencings_of_n3_are 2 || die "it is reported again"
