@@ -52,6 +52,7 @@ dist_guides_DATA = \
 	doc/guides/tutorial.md \
 	doc/guides/two-hosts.md \
 	doc/guides/two-nodes-drbd.md \
+	doc/guides/moving-storage.md \
 	doc/guides/upgrading.md \
 	$(NULL)
 

@@ -7,21 +7,22 @@
 # ms: the downtime of live migrations, or the time from fencing to the guest's first
 # write.  Both are measured outside the hosts.  A round has two migrations of each kind.
 #
-#   nfs.sh [ROUNDS [CASE]]    CASE: idle (the default), working, failover or first
+#   nfs.sh [ROUNDS [CASE]]    CASE: idle (the default), working, failover, first or drbd
 #
 # "first" has only quickmig, with AppArmor enforcing.  It compares the first migration after
 # protect (to n2) and after a snapshot (to n1) with a later one in the same direction.
+# "drbd" is "working" on DRBD with two primaries instead of NFS.
 export QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
 PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse CASE=${2:-idle}
 case $CASE in
 idle | failover | first) ;;
-working) PAIR_VM_GUEST=working ;;
-*) echo "usage: nfs.sh [ROUNDS [idle|working|failover|first]]" >&2
+working | drbd) PAIR_VM_GUEST=working ;;
+*) echo "usage: nfs.sh [ROUNDS [idle|working|failover|first|drbd]]" >&2
     exit 2 ;;
 esac
 [[ -n ${QM_ISOLATED:-} ]] || TMPDIR=$(mktemp -d)
-# shellcheck source=tests/host/pair-nfs.sh
-. "$QM_SRC/tests/host/pair-nfs.sh" || exit 1
+# shellcheck source=tests/host/pair-drbd.sh
+. "$QM_SRC/tests/host/pair-drbd.sh" || exit 1
 # shellcheck source=tests/host/apparmor.sh
 . "$QM_SRC/tests/host/apparmor.sh"
 isolate "$@"
@@ -58,10 +59,12 @@ move_to() { # NODE METHOD
 
 # The direction matters, because n1 is also the NFS server.
 there_and_back() { # METHOD NAME
-    local node
+    local node began
     for node in n2 n1; do
+        began=$(date +%s%3N)
         move_to $node "$1"
         record "$2_$1" "$(last gap)"
+        record "$2_$1_until_first_write" $(($(last write) - began))
     done
 }
 
@@ -146,7 +149,7 @@ HOOK
 
 set_up() {
     on_both tune_host
-    set_token 4000 # a long one would hide part of the lease
+    [[ $CASE == drbd ]] || set_token 4000 # a long one would hide part of the lease
     allow_ssh
     create peer 7101
     works n1 sh -c "virsh dumpxml --inactive peer >$MOUNT/peer.xml && virsh undefine peer"
@@ -157,13 +160,13 @@ meta allow-migrate=true resource-stickiness=100 op monitor interval=300s timeout
 op start timeout=180s op stop timeout=180s op migrate_to timeout=300s op migrate_from timeout=300s
 CRM
     create web 7102
-    works n1 quickmig pool add vms $MOUNT/vaults
+    [[ $CASE == drbd ]] || works n1 quickmig pool add vms $MOUNT/vaults
     works n1 quickmig protect web --migration-uri 'qemu+ssh://%n/system'
     settled
 }
 
 exec 3>&1 >&2
-nfs_ready
+if [[ $CASE == drbd ]]; then drbd_ready; else nfs_ready; fi
 [[ $CASE == first ]] || set_up
 if [[ $CASE == first ]]; then
     first_migrations
