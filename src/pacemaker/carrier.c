@@ -49,9 +49,11 @@ static void
 place(const qm_cib_rsc *r, qm_carrier *c)
 {
     if (r->clone != NULL) {
-        c->promoted =
-            c->kind == QM_CARRIER_DRBD && qm__promoted_max(r->clone) == 1;
-        c->everywhere = !c->promoted;
+        unsigned primaries =
+            c->kind == QM_CARRIER_DRBD ? qm__promoted_max(r->clone) : 0;
+
+        c->promoted = primaries > 0;
+        c->everywhere = primaries != 1;
     }
     c->id = g_strdup(r->clone != NULL   ? r->clone->id
                      : r->group != NULL ? r->group

@@ -115,6 +115,26 @@ the_promoted_one(void **state)
     assert_true(has(before->str, "with-rsc-role=\"Master\""));
 }
 
+/* A secondary's device cannot be opened. */
+static void
+two_primaries(void **state)
+{
+    static const char *const paths[] = {DRBD, NULL};
+    g_autoptr(GString) cib = g_string_new("<cib>" RESOURCES "</cib>");
+    g_autoptr(GPtrArray) ties = NULL;
+    const qm_storage_dep *dep;
+
+    (void) g_string_replace(cib, "</meta_attributes>",
+                            "<nvpair id='max' name='promoted-max' value='2'/>"
+                            "</meta_attributes>",
+                            1);
+    ties = find(cib->str, paths);
+    assert_int_equal(ties->len, 1);
+    dep = ties->pdata[0];
+    assert_true(dep->cloned);
+    assert_string_equal(dep->role, "Promoted");
+}
+
 static void
 what_is_there_is_not_made_again(void **state)
 {
@@ -231,6 +251,7 @@ main(void)
         cmocka_unit_test(both_are_made),
         cmocka_unit_test(links_are_followed),
         cmocka_unit_test(the_promoted_one),
+        cmocka_unit_test(two_primaries),
         cmocka_unit_test(what_is_there_is_not_made_again),
         cmocka_unit_test(it_is_stopped_and_started),
         cmocka_unit_test(no_obstacle),
