@@ -45,7 +45,7 @@ step_unfinished() {
 }
 
 has_left() {
-    on n1 crm_mon --one-shot | grep 'OFFLINE: . n2'
+    on n1 crm_mon --output-as=xml | grep '<node name="n2".* online="false"'
 }
 
 has_refused() {
@@ -56,7 +56,7 @@ has_refused() {
 step_pacemaker_stopped() {
     on n1 crm_attribute --name maintenance-mode --update true
     on n2 systemctl stop pacemaker
-    wait_until 20 has_left || fail "n2 does not leave"
+    wait_until 20 has_left || fail "n2 does not leave: $(on n1 crm_mon --one-shot)"
     on n1 stonith_admin --reboot n2 || fail "Pacemaker does not report the fencing"
     on n1 crm_attribute --name maintenance-mode --update false
     wait_until 60 has_refused || fail "the start is not refused: $(on n1 crm_mon --one-shot)"
