@@ -44,12 +44,9 @@ step_unfinished() {
     on n1 "${property[@]}" --update 20s
 }
 
+# Its Corosync still runs.
 has_left() {
-    on n1 crm_mon --output-as=xml | grep '<node name="n2".* online="false"'
-}
-
-has_refused() {
-    on n1 sh -c 'crm_mon --one-shot --failcounts | grep "web_start_0\|web start"'
+    on n1 crm_mon --one-shot | grep 'Node n2: pending'
 }
 
 # sbd does not reset this node, and Pacemaker reports success all the same.
@@ -59,9 +56,9 @@ step_pacemaker_stopped() {
     wait_until 20 has_left || fail "n2 does not leave: $(on n1 crm_mon --one-shot)"
     on n1 stonith_admin --reboot n2 || fail "Pacemaker does not report the fencing"
     on n1 crm_attribute --name maintenance-mode --update false
-    wait_until 60 has_refused || fail "the start is not refused: $(on n1 crm_mon --one-shot)"
+    # Pacemaker itself starts nothing until it can probe n2.
+    is_refused on n1 crm_resource --resource web --force-start || fail "the start is not refused"
     on n1 grep 'n2 .* was neither fenced' /var/log/quickmig/quickmig.log ||
-        on n3 grep 'n2 .* was neither fenced' /var/log/quickmig/quickmig.log ||
         fail "it was not the interlock that refused"
     guest_survived web
 }
