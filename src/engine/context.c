@@ -12,7 +12,6 @@
 #include "engine-private.h"
 #include "base/crash.h"
 #include "base/strv.h"
-#include "engine/outage/libvirt-outage.h"
 
 bool
 qm__engine_has(const qm_engine *e, qm_engine_flag flag)

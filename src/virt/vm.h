@@ -23,6 +23,9 @@
 #include "base/kill.h"
 #include "base/secret.h"
 
+/* An answer that takes so long counts as an outage. */
+#define QM_LIBVIRT_HANGS (5 * QM_S)
+
 typedef struct qm_vm qm_vm;
 
 typedef enum {

@@ -13,8 +13,6 @@
 /* How long it is waited for where the processes can answer instead.  A failover
  * may be waiting for that action. */
 #define QM_LIBVIRT_BRIEFLY (2 * QM_S)
-/* An answer that takes so long counts as an outage. */
-#define QM_LIBVIRT_HANGS (5 * QM_S)
 
 /* Does it answer a question about that domain?  @uri NULL: the default. */
 bool qm__libvirt_answers(const char *uri, const uint8_t *uuid, int64_t deadline,
