@@ -10,7 +10,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include <unistd.h>
 #include "cib.h"
 #include "sbd.h"
 
@@ -29,7 +28,7 @@ qm__sbd_runs(void)
         return false;
     proc = g_strdup_printf("/proc/%" G_GUINT64_FORMAT,
                            g_ascii_strtoull(g_strstrip(text), NULL, 10));
-    return access(proc, F_OK) == 0;
+    return g_file_test(proc, G_FILE_TEST_EXISTS);
 }
 
 const char *
