@@ -135,6 +135,7 @@ turn_watchdog_on() {
     follow $PAGE "Turn it on" '/crm_attribute/d; s/$/ # on every node/'
     at n1 _pair_is_one || fail "no cluster: $(on n1 crm_mon --one-shot 2>&1)"
     follow $PAGE "Turn it on" '/crm_attribute/!d'
+    settled # a fence device that is changed during its monitor never answers
 }
 
 remove_board() {
