@@ -106,7 +106,8 @@ fails_over() {
     at n1 host_waits 200 "[ \$($(vm_ticks)) -gt ${ticks:-0} ]" ||
         fail "no failover: $(on n1 crm_mon --one-shot --failcounts)"
     took=$(($(n1_clock) - began))
-    other_boot n1
+    # A node that is cut off may save so small a guest before its reset.
+    if [[ $2 == cable ]]; then remember n1; else other_boot n1; fi
     on n1 journalctl --output short-monotonic --lines 12 --grep 'self-fenc|Self-fenc|TOTEM|Operation .* targeting'
     works n1 tail -n 12 $LOG
     echo "$OUT"
