@@ -30,10 +30,10 @@ one_link_fails() {
     same_boot n2
 }
 
-# The board takes as long to give up as ipmitool does.
+# With the guide's parameters.
 add_level() {
     works n1 crm configure load update - <<'CRM'
-primitive board stonith:fence_board params pcmk_host_list="n1 n2" power_timeout=20 pcmk_off_retries=1
+primitive board stonith:fence_board params pcmk_host_list="n1 n2" power_timeout=15 pcmk_off_retries=1
 primitive watchdog stonith:fence_watchdog
 fencing_topology n2: board watchdog
 CRM

@@ -11,16 +11,16 @@
     # Two nodes that lose contact must not fence each other at the same moment.
     quickmig_delay: pcmk_delay_max={{ 10 if quickmig_names | length == 2 and not quickmig_arbiters else 0 }}s
     # A silent BMC must not hold up the watchdog's level.
-    quickmig_one_attempt: "{{ ['disable_timeout=false', 'pcmk_reboot_retries=1'] if quickmig_uses_watchdog else [] }}"
+    quickmig_one_attempt: >-
+      {{ {'disable_timeout': 'false', 'power_timeout': 15, 'pcmk_reboot_retries': 1} if quickmig_uses_watchdog else {} }}
     quickmig_second_level: "{{ 'watchdog' if quickmig_uses_watchdog else 'sbd' if quickmig_sbd_device else '' }}"
   block:
     - name: Configure the BMCs
       vars:
         quickmig_id: bmc-{{ item }}
         quickmig_wanted: >-
-          {{ hostvars[item].quickmig_fencing.options.items() | map('join', '=') | list
-             + ['pcmk_host_list=' ~ item, 'password_script=' ~ quickmig_state_dir ~ '/' ~ quickmig_id, quickmig_delay]
-             + quickmig_one_attempt }}
+          {{ (quickmig_one_attempt | combine(hostvars[item].quickmig_fencing.options)).items() | map('join', '=') | list
+             + ['pcmk_host_list=' ~ item, 'password_script=' ~ quickmig_state_dir ~ '/' ~ quickmig_id, quickmig_delay] }}
       ansible.builtin.command:
         argv: >-
           {{ ['pcs', 'stonith']
