@@ -72,6 +72,7 @@ dist_reference_DATA = \
 
 internalsdir = $(docdir)/internals
 dist_internals_DATA = \
+	doc/internals/README.md \
 	doc/internals/admin-test.md \
 	doc/internals/data-test.md \
 	doc/internals/architecture.md \
