@@ -24,7 +24,8 @@
  *   owner knew of when it became that, by the fencers' clocks, not its own.  A
  *   fencing that it knew of is no proof, whenever it was.  One that it did not
  *   know of is a proof also where the record's time lies in the future, which
- *   shows that the owner's clock or this node's is wrong.
+ *   shows that the owner's clock or this node's is wrong.  A known fencing
+ *   that is dated in the future does not hide a real one after it.
  * - Pacemaker's history was cleaned: a fencing that this node has noted counts
  *   like one of the history, for records of the boot that it ended.
  * - Watchdog fencing is only a wait (sbd.c).  It counts once the reset is
@@ -63,14 +64,24 @@ boot_differs(const qm_record *record, const qm_seen *seen)
     return memcmp(record->owner.boot, seen->boot, QM_UUID_LEN) != 0;
 }
 
+static bool
+is_known_and_misdated(const qm_record *record, const qm_seen *seen)
+{
+    return is_future(seen->fenced_us, seen) &&
+           seen->fenced_us <= record->fenced_us + QM_CLOCK_TOLERANCE;
+}
+
 /* The last one that may count for this record; 0: none. */
 static int64_t
 last_fencing(const qm_record *record, const qm_seen *seen)
 {
     bool noted = seen->noted_us != 0 &&
                  memcmp(record->owner.boot, seen->noted_boot, QM_UUID_LEN) == 0;
+    int64_t listed_us = is_known_and_misdated(record, seen)
+                            ? seen->fenced_past_us
+                            : seen->fenced_us;
 
-    return noted ? MAX(seen->noted_us, seen->fenced_us) : seen->fenced_us;
+    return noted ? MAX(seen->noted_us, listed_us) : listed_us;
 }
 
 static bool
@@ -116,7 +127,7 @@ qm__gone_decide(const qm_record *record, const qm_seen *seen)
 static void
 forget_fencing(qm_seen *seen)
 {
-    seen->fenced_us = seen->noted_us = 0;
+    seen->fenced_us = seen->fenced_past_us = seen->noted_us = 0;
 }
 
 /* Cheap evidence first; attributes (processes) only when that is no proof. A
@@ -128,12 +139,15 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
 {
     const char *name = record->owner.name;
     g_autoptr(qm_cib) nodes = NULL;
+    qm_fencings history;
 
-    if (!qm__fencing_history(name, deadline, &seen->fenced_us, &seen->fencing,
-                             error) ||
+    if (!qm__fencing_history(name, deadline, &history, error) ||
         !qm__cluster_member_until(c, record->owner.id, deadline, &seen->member,
                                   error))
         return false;
+    seen->fenced_us = history.last_us;
+    seen->fenced_past_us = history.past_us;
+    seen->fencing = history.pending;
     qm__noted_fencing(name, &seen->noted_us, seen->noted_boot);
     if (!qm__watchdog_has_fired(watchdog, last_fencing(record, seen),
                                 seen->now_us)) {
@@ -244,44 +258,60 @@ has_owner(const qm_record *record, GError **error)
                     qm_state_name(record->state), record->generation);
 }
 
-static bool
-gone_now(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
-         int64_t deadline, qm_seen *seen, bool *ret_gone, char **ret_why,
-         GError **error)
+bool
+qm__cluster_own_fencing(qm_cluster *c, int64_t deadline, int64_t *ret_fenced_us,
+                        GError **error)
 {
-    qm_watchdog watchdog;
-    qm_gone gone;
+    qm_fencings history;
 
-    *seen = (qm_seen){.now_us = g_get_real_time()};
+    if (!qm__fencing_history(qm__cluster_self(c)->name, deadline, &history,
+                             error))
+        return false;
+    *ret_fenced_us = history.last_us != 0 ? history.last_us : QM_FENCED_NEVER;
+    return true;
+}
+
+static bool
+cannot_verify(const qm_record *record, GError **error)
+{
+    return qm__fail_prefixed(
+        error,
+        "cannot verify that %s has stopped the VM: ", record->owner.name);
+}
+
+/* Looks once, or with @wait until a "no" is final: not before the deadline
+ * while fencing is under way; the lag bounds the rest. */
+static bool
+judge(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record, bool wait,
+      int64_t deadline, bool *ret_gone, char **ret_why, GError **error)
+{
+    int64_t lag_end = wait ? qm__deadline_in(qm__cluster_lag(c)) : 0;
+    qm_watchdog watchdog;
+
     if (!has_owner(record, error))
         return false;
     if (is_self(c, record)) {
         self_gone(c, record, ret_gone, ret_why);
         return true;
     }
-    if (!qm__watchdog_load(NULL, deadline, &watchdog, error) ||
-        !look(c, vm_uuid, record, &watchdog, deadline, seen, error))
-        return qm__fail_prefixed(
-            error,
-            "cannot verify that %s has stopped the VM: ", record->owner.name);
-    gone = qm__gone_decide(record, seen);
-    *ret_gone = gone != QM_GONE_NO;
-    *ret_why = explain(record, seen, &watchdog, gone);
-    return true;
-}
+    if (!qm__watchdog_load(NULL, deadline, &watchdog, error))
+        return cannot_verify(record, error);
+    for (int64_t pause = POLL_MIN;; pause = MIN(pause * 2, POLL_MAX)) {
+        qm_seen seen = {.now_us = g_get_real_time()};
+        qm_gone gone;
 
-bool
-qm__cluster_own_fencing(qm_cluster *c, int64_t deadline, int64_t *ret_fenced_us,
-                        GError **error)
-{
-    int64_t fenced;
-    bool fencing;
-
-    if (!qm__fencing_history(qm__cluster_self(c)->name, deadline, &fenced,
-                             &fencing, error))
-        return false;
-    *ret_fenced_us = fenced != 0 ? fenced : QM_FENCED_NEVER;
-    return true;
+        if (!look(c, vm_uuid, record, &watchdog, deadline, &seen, error))
+            return cannot_verify(record, error);
+        gone = qm__gone_decide(record, &seen);
+        if (gone != QM_GONE_NO || !wait ||
+            (qm__passed(lag_end) && !seen.fencing) ||
+            qm__remaining(deadline) < POLL_MAX + LAST_LOOK) {
+            *ret_gone = gone != QM_GONE_NO;
+            *ret_why = explain(record, &seen, &watchdog, gone);
+            return true;
+        }
+        g_usleep((gulong) pause);
+    }
 }
 
 bool
@@ -289,37 +319,13 @@ qm__cluster_owner_gone(qm_cluster *c, const uint8_t *vm_uuid,
                        const qm_record *record, int64_t deadline,
                        bool *ret_gone, char **ret_why, GError **error)
 {
-    qm_seen seen;
-
-    return gone_now(c, vm_uuid, record, deadline, &seen, ret_gone, ret_why,
-                    error);
+    return judge(c, vm_uuid, record, false, deadline, ret_gone, ret_why, error);
 }
 
-/* Not before its deadline does a "no" count while fencing is under way; the
- * lag bounds the rest. */
 bool
 qm__cluster_wait_gone(qm_cluster *c, const uint8_t *vm_uuid,
                       const qm_record *record, int64_t deadline, bool *ret_gone,
                       char **ret_why, GError **error)
 {
-    int64_t lag_end = qm__deadline_in(qm__cluster_lag(c));
-    int64_t pause = POLL_MIN;
-
-    for (;;) {
-        g_autofree char *why = NULL;
-        qm_seen seen;
-        bool gone;
-
-        if (!gone_now(c, vm_uuid, record, deadline, &seen, &gone, &why, error))
-            return false;
-        if (gone || is_self(c, record) ||
-            (qm__passed(lag_end) && !seen.fencing) ||
-            qm__remaining(deadline) < POLL_MAX + LAST_LOOK) {
-            *ret_gone = gone;
-            *ret_why = g_steal_pointer(&why);
-            return true;
-        }
-        g_usleep((gulong) pause);
-        pause = MIN(pause * 2, POLL_MAX);
-    }
+    return judge(c, vm_uuid, record, true, deadline, ret_gone, ret_why, error);
 }

@@ -147,15 +147,14 @@ qm__cluster_note_fencing(const char *node, int64_t deadline, GError **error)
 {
     g_autoptr(GKeyFile) file = load(node);
     g_autofree char *boot = g_key_file_get_string(file, BOOT, ID, NULL);
-    int64_t fenced_us = 0;
-    bool fencing;
+    qm_fencings history = {0};
+    int64_t fenced_us;
 
     if (boot == NULL)
         return true; /* it never said which: a note would prove nothing */
     /* The history has the exact time, if it has not been cleaned already. */
-    if (!qm__fencing_history(node, deadline, &fenced_us, &fencing, NULL) ||
-        fenced_us == 0)
-        fenced_us = g_get_real_time();
+    (void) qm__fencing_history(node, deadline, &history, NULL);
+    fenced_us = history.last_us != 0 ? history.last_us : g_get_real_time();
     if (!qm__noted_ends(boot, fenced_us))
         return true;
     g_key_file_set_string(file, FENCED, ID, boot);

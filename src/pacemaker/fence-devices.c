@@ -13,22 +13,22 @@
 #include "sbd.h"
 
 bool
-qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
-                    bool *ret_fencing, GError **error)
+qm__fencing_history(const char *name, int64_t deadline, qm_fencings *ret,
+                    GError **error)
 {
     const char *request[] = {"fence-history", name, NULL};
     g_autofree char *out = NULL;
-    int64_t fenced_us;
+    int64_t last_us, past_us = 0; /* an older release's helper omits it */
     int pending;
 
     if (!qm__library_call(request, NULL, "read the fencing history", deadline,
                           &out, error))
         return false;
-    if (sscanf(out, "%" SCNd64 " %d", &fenced_us, &pending) != 2)
+    if (sscanf(out, "%" SCNd64 " %d %" SCNd64, &last_us, &pending, &past_us) <
+        2)
         return qm__fail(error, QM_ERROR_CORRUPT,
                         "cannot parse the fencing history of %s", name);
-    *ret_fenced_us = fenced_us;
-    *ret_fencing = pending != 0;
+    *ret = (qm_fencings){last_us, past_us, pending != 0};
     return true;
 }
 

@@ -11,10 +11,15 @@
 #include <glib.h>
 #include "pacemaker/model/cib-model.h"
 
-/* When the node @name was last fenced (0: never), and whether it is now. */
-bool
-qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
-                    bool *ret_fencing, GError **error);
+/* Of one node.  Times are of the wall clock, in µs; 0: never. */
+typedef struct {
+    int64_t last_us; /* the end of its last fencing */
+    int64_t past_us; /* the same, without those that are dated in the future */
+    bool pending;    /* one is in progress */
+} qm_fencings;
+
+bool qm__fencing_history(const char *name, int64_t deadline, qm_fencings *ret,
+                         GError **error);
 /* Does Pacemaker rely on @node's watchdog if no device fences it?  Pure. */
 bool qm__watchdog_covers(const qm_cib *cib, const char *node);
 /* Can no device fence @node?  False if the fencer cannot be queried. */

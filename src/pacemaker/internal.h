@@ -18,13 +18,14 @@
 
 /* What can be seen of the node that owns a VM. */
 typedef struct {
-    bool member;       /* of corosync's present membership */
-    bool removed;      /* the CIB has no node of its name */
-    int64_t now_us;    /* wall clock of the node that asks */
-    int64_t fenced_us; /* end of its last successful off or reboot, wall
-                          clock µs; 0: none known */
-    bool fencing;      /* its fencing is under way */
-    int64_t noted_us;  /* end of a fencing that this node has noted, 0: none, */
+    bool member;            /* of corosync's present membership */
+    bool removed;           /* the CIB has no node of its name */
+    int64_t now_us;         /* wall clock of the node that asks */
+    int64_t fenced_us;      /* end of its last successful off or reboot, wall
+                               clock µs; 0: none known */
+    int64_t fenced_past_us; /* the same, of those not dated in the future */
+    bool fencing;           /* its fencing is under way */
+    int64_t noted_us; /* end of a fencing that this node has noted, 0: none, */
     uint8_t noted_boot[QM_UUID_LEN]; /* and the boot that it ended */
     uint64_t released; /* generation it says it let go of; 0: none */
     bool boot_known;   /* it published its boot: */

@@ -89,12 +89,12 @@ bool
 qm__nfs_fenced_at(const qm_nfs_client *client, int64_t deadline,
                   int64_t *ret_us, GError **error)
 {
-    int64_t fenced_us = 0;
-    bool fencing = false;
+    qm_fencings history = {0};
 
-    if (client->down && !qm__fencing_history(client->node, deadline, &fenced_us,
-                                             &fencing, error))
+    if (client->down &&
+        !qm__fencing_history(client->node, deadline, &history, error))
         return false;
-    *ret_us = fencing ? 0 : fenced_us;
+    /* An end in the future would always seem recent. */
+    *ret_us = history.pending ? 0 : history.past_us;
     return true;
 }

@@ -144,6 +144,10 @@ static const struct {
      T + 600 * QM_S + HOUR, false, QM_GONE_FENCED},
     {"the former fencer ahead, fenced by another", T, K + HOUR, T + 599 * QM_S,
      T + 600 * QM_S, false, QM_GONE_FENCED},
+    {"the former fencer ahead, lost, not fenced again", T, K + HOUR, K + HOUR,
+     T + 600 * QM_S, false, QM_GONE_NO},
+    {"the former fencer ahead, and fences again", T, K + HOUR,
+     T + 599 * QM_S + HOUR, T + 600 * QM_S, false, QM_GONE_FENCED},
     {"the former fencer behind, not fenced again", T, K - HOUR, K,
      T + 600 * QM_S, false, QM_GONE_NO},
 };
@@ -182,6 +186,20 @@ every_wrong_clock(void **state)
             fail_msg("%s: %d instead of %d", clocks[i].what, got,
                      clocks[i].expected);
     }
+}
+
+static void
+a_misdated_fencing_hides_no_later_one(void **state)
+{
+    qm_record told = record;
+    qm_seen seen = {.now_us = T + 600 * QM_S,
+                    .fenced_us = K + HOUR,
+                    .fenced_past_us = T + 599 * QM_S};
+
+    told.fenced_us = K + HOUR;
+    assert_int_equal(qm__gone_decide(&told, &seen), QM_GONE_FENCED);
+    seen.fenced_past_us = K - HOUR;
+    assert_int_equal(qm__gone_decide(&told, &seen), QM_GONE_NO);
 }
 
 static void
@@ -225,6 +243,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_row),
         cmocka_unit_test(every_wrong_clock),
+        cmocka_unit_test(a_misdated_fencing_hides_no_later_one),
         cmocka_unit_test(boot_unknown_in_the_record_proves_nothing),
         cmocka_unit_test(generation_zero_is_never_released),
         cmocka_unit_test(noted_for_the_boot_that_it_ended),

@@ -108,12 +108,12 @@ static int64_t
 new_fencing(const qm_inspection *in, const char *node, int64_t left)
 {
     int64_t hidden_us = left != 0 ? hidden_fencing(in, node, left) : 0;
-    int64_t fenced_us = 0, noted_us = noted_fencing(node);
-    bool pending;
+    int64_t fenced_us = noted_fencing(node);
+    qm_fencings history = {0};
 
-    (void) qm__fencing_history(node, qm__op_deadline(&context), &fenced_us,
-                               &pending, NULL); /* or in the next round */
-    fenced_us = MAX(fenced_us, noted_us);
+    (void) qm__fencing_history(node, qm__op_deadline(&context), &history,
+                               NULL); /* or in the next round */
+    fenced_us = MAX(fenced_us, history.last_us);
     return log_lacks(in, node, fenced_us) ? fenced_us : hidden_us;
 }
 

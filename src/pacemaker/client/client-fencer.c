@@ -12,7 +12,9 @@
 #include <stdio.h>
 #include <crm/crm.h>
 #include <crm/stonith-ng.h>
+#include "base/timeouts.h"
 #include "client.h"
+#include "pacemaker/cluster.h"
 
 #define FENCER_LIMIT_S 120 /* the caller's deadline comes first */
 
@@ -37,14 +39,14 @@ stops_node(const stonith_history_t *entry, const char *node)
             g_strcmp0(entry->action, "reboot") == 0);
 }
 
-/* Prints the end of the node's last fencing (µs since 1970, or 0), and whether
- * one is in progress (0 or 1). */
+/* Prints the end of the node's last fencing (µs since 1970, or 0), whether one
+ * is in progress (0 or 1), and the last end that is not in the future. */
 int
 client_fence_history(char **args)
 {
     stonith_t *fencer = connect_fencer();
     stonith_history_t *entry = NULL;
-    int64_t fenced_us = 0;
+    int64_t fenced_us = 0, past_us = 0;
     bool pending = false;
     int rc;
 
@@ -65,8 +67,11 @@ client_fence_history(char **args)
             fenced_us = MAX(fenced_us, end);
         else if (entry->state != st_failed)
             pending = true;
+        if (entry->state == st_done &&
+            end <= g_get_real_time() + QM_CLOCK_TOLERANCE)
+            past_us = MAX(past_us, end);
     }
-    printf("%" PRId64 " %d\n", fenced_us, pending);
+    printf("%" PRId64 " %d %" PRId64 "\n", fenced_us, pending, past_us);
     return pcmk_rc_ok;
 }
 

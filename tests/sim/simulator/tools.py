@@ -163,7 +163,8 @@ class Tools:
                                else "S_TRANSITION_ENGINE\n")
             case ["fence-history", node]:
                 time = self.controller.fenced_at.get(node, 0)
-                return success(f"{int(time * SECOND)} 0\n")
+                end = int(time * SECOND)
+                return success(f"{end} 0 {end}\n")
             case ["fence-devices", _]:
                 return success("fence\n")
             case ["fail", node, resource]:

@@ -22,6 +22,7 @@
 
 typedef struct {
     const qm_nfs_takeover *t;
+    const qm_cib *cib;
     const qm_nfs_client *client;
     int64_t fenced_us;
 } fenced_node;
@@ -49,7 +50,7 @@ await_watchdog(const fenced_node *f, GError **error)
 {
     qm_watchdog w;
 
-    if (!qm__watchdog_load(NULL, f->t->deadline, &w, error))
+    if (!qm__watchdog_load(f->cib, f->t->deadline, &w, error))
         return false;
     while (!qm__watchdog_has_fired(&w, f->fenced_us, g_get_real_time())) {
         if (qm__watchdog_is_broken(&w) || qm__passed(f->t->deadline))
@@ -162,7 +163,7 @@ take_over(const qm_nfs_takeover *t, GError **error)
         return true;
     clients = qm__nfs_clients(cib);
     for (guint i = 0; i < clients->len; i++) {
-        fenced_node f = {.t = t, .client = clients->pdata[i]};
+        fenced_node f = {.t = t, .cib = cib, .client = clients->pdata[i]};
 
         if (f.client->owners[0] != NULL &&
             !qm__nfs_fenced_at(f.client, t->deadline, &f.fenced_us, error))
