@@ -179,6 +179,17 @@ qm__watchdog_is_broken(const qm_watchdog *w)
     return w->relied_on && w->flaw != QM_WATCHDOG_SOUND;
 }
 
+const char *
+qm__watchdog_obstacle(const qm_cib *cib, const qm_watchdog *w)
+{
+    if (cib != NULL && qm__watchdog_is_unused(cib))
+        return "there is no fence device, and stonith-watchdog-timeout is not "
+               "set";
+    return qm__watchdog_is_broken(w)
+               ? "the watchdog would not reset a failed node"
+               : NULL;
+}
+
 bool
 qm__watchdog_has_fired(const qm_watchdog *w, int64_t fenced_us, int64_t now_us)
 {

@@ -47,6 +47,9 @@ bool qm__watchdog_load(const qm_cib *cib, int64_t deadline, qm_watchdog *ret,
 
 /* Does no fencing prove anything, however long ago it was?  Pure. */
 bool qm__watchdog_is_broken(const qm_watchdog *w);
+/* Why no VM can fail over with this watchdog; NULL: it is no obstacle.  @cib
+ * may be NULL.  Pure. */
+const char *qm__watchdog_obstacle(const qm_cib *cib, const qm_watchdog *w);
 /* Is a node whose fencing was reported at @fenced_us certainly down?  Pure. */
 bool
 qm__watchdog_has_fired(const qm_watchdog *w, int64_t fenced_us, int64_t now_us);

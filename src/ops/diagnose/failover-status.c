@@ -176,12 +176,7 @@ configured_cause(const qm_snapshot *s, const qm_status_rsc *resource)
         return g_strdup("Pacemaker does not manage it");
     if (s->monitor->no_fencing)
         return g_strdup("fencing is disabled");
-    if (s->cib != NULL && qm__watchdog_is_unused(s->cib))
-        return g_strdup("there is no fence device, and "
-                        "stonith-watchdog-timeout is not set");
-    if (qm__watchdog_is_broken(&s->watchdog))
-        return g_strdup("the watchdog would not reset a failed node");
-    return NULL;
+    return g_strdup(qm__watchdog_obstacle(s->cib, &s->watchdog));
 }
 
 static bool

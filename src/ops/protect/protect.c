@@ -53,16 +53,17 @@ static bool
 check_cluster(const qm_op_context *ctx, GError **error)
 {
     g_autoptr(qm_cib) cib = NULL;
-    qm_watchdog w;
+    qm_watchdog w = {0};
+    const char *obstacle;
 
     if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
         !qm__require_managed(cib, error))
         return false;
-    if (qm__watchdog_is_unused(cib) ||
-        (qm__watchdog_load(cib, qm__op_deadline(ctx), &w, NULL) &&
-         qm__watchdog_is_broken(&w)))
-        qm__op_warn(ctx, "no VM can fail over, because watchdog fencing is not "
-                         "fully set up: see quickmig doctor");
+    (void) qm__watchdog_load(cib, qm__op_deadline(ctx), &w, NULL); /* a hint */
+    obstacle = qm__watchdog_obstacle(cib, &w);
+    if (obstacle != NULL)
+        qm__op_warn(ctx, "no VM can fail over, because %s: see quickmig doctor",
+                    obstacle);
     return true;
 }
 
