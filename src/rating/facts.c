@@ -53,6 +53,7 @@ static const struct {
     {"reserves", QM_FEATURE_RESERVES}, {"direct", QM_FEATURE_DIRECT},
     {"lenient", QM_FEATURE_LENIENT},   {"idle", QM_FEATURE_IDLE},
     {"timers", QM_FEATURE_TIMERS},     {"schedule", QM_FEATURE_SCHEDULE},
+    {"loss", QM_FEATURE_LOSS},
 };
 
 static uint64_t

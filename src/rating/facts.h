@@ -22,11 +22,12 @@ typedef enum {
     QM_FEATURE_IDLE = 1 << 8,      /* has working copies of VMs that are off */
     QM_FEATURE_TIMERS = 1 << 9,    /* announces its scheduled backups */
     QM_FEATURE_SCHEDULE = 1 << 10, /* follows the backup schedule */
+    QM_FEATURE_LOSS = 1 << 11,     /* announces its reports of lost disks */
 } qm_feature;
 #define QM_FEATURES                                                            \
     (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
      QM_FEATURE_DIRECT | QM_FEATURE_IDLE | QM_FEATURE_LENIENT |                \
-     QM_FEATURE_TIMERS | QM_FEATURE_SCHEDULE)
+     QM_FEATURE_TIMERS | QM_FEATURE_SCHEDULE | QM_FEATURE_LOSS)
 
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */

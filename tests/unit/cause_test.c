@@ -51,7 +51,7 @@ features(void **state)
     assert_true(g_str_has_suffix(text,
                                  "\"yields\":1,\"vhost\":1,\"reserves\":1,"
                                  "\"direct\":1,\"lenient\":1,\"idle\":1,"
-                                 "\"timers\":1,\"schedule\":1}"));
+                                 "\"timers\":1,\"schedule\":1,\"loss\":1}"));
     assert_true(qm__facts_have(text, QM_FEATURE_RESERVES));
     assert_true(qm__facts_have("{\"vhost\": 1}", QM_FEATURE_VHOST));
     assert_false(qm__facts_have("{\"vhost\":0}", QM_FEATURE_VHOST));

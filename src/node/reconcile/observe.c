@@ -19,6 +19,7 @@
 #include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
 #include "pass.h"
+#include "rating/facts.h"
 #include "virt/stall.h"
 #include "virt/vm.h"
 #include "pacemaker/edit/vm-config.h"
@@ -301,6 +302,19 @@ read_parameters(qm_pass *p, GError **error)
     return true;
 }
 
+static bool
+all_announce_losses(const qm_cib *cib)
+{
+    g_autoptr(qm_told) told = qm__told_read(cib);
+
+    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
+        if (qm__told_is_online(told, *n) &&
+            !qm__facts_have(qm__told_get(told, *n, QM_TOLD_FACTS, NULL),
+                            QM_FEATURE_LOSS))
+            return false;
+    return true;
+}
+
 bool
 qm__pass_observe(qm_pass *p, GError **error)
 {
@@ -326,7 +340,7 @@ qm__pass_observe(qm_pass *p, GError **error)
         return false;
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         busy |= observe_vm(p, vm);
-    if (p->routine && !busy)
+    if (p->routine && !busy && all_announce_losses(p->cib))
         p->reports = g_hash_table_new(g_str_hash, g_str_equal);
     else if (!qm__loss_reports_read(p, error))
         return false;
