@@ -109,7 +109,7 @@ qm__dir_write_at(qm_share *io, int fd, const char *name, off_t offset,
 
 /* --- open, read and close in one round trip to the helper ---------------- */
 
-enum { REVALIDATE = 1, ON_NFS = 2, ON_FUSE = 4 };
+enum { REVALIDATE = 1, ON_NFS = 2 };
 
 static int64_t
 read_all(int fd, bool size_is_current, off_t offset, char *buf, size_t length)
@@ -147,7 +147,7 @@ run_read_file(const qm_io_call *call, void *data)
                     ((call->flags & ON_NFS) ? O_DIRECT : 0));
     if (fd < 0)
         return -1;
-    result = read_all(fd, !(call->flags & ON_FUSE), call->number, data,
+    result = read_all(fd, (call->flags & ON_NFS) != 0, call->number, data,
                       call->length);
     code = errno;
     (void) close(fd); /* only read */
@@ -182,7 +182,7 @@ qm__dir_read_file(const qm_dir *dir, const char *name, bool revalidate,
 {
     const qm_io_call call = {run_read_file, dir->fd,
                              (revalidate ? REVALIDATE : 0) |
-                                 (dir->nfs ? ON_NFS : ON_FUSE),
+                                 (dir->nfs ? ON_NFS : 0),
                              offset, length};
 
     if (!dir->remote || length > QM_IO_DATA_MAX ||
