@@ -130,10 +130,13 @@ doctor_accepts_fencing() {
     for check in sbd stonith-devices stonith-nodes links; do
         is_false host_finds $check || fail "the doctor finds: $(<"$TMPDIR/doctor")"
     done
+    is_false grep 'has no quorum' "$TMPDIR/doctor" || fail "a vote is missing"
 }
 
 turn_watchdog_on() {
-    follow $PAGE "Turn it on" '/crm_attribute/d; s/$/ # on every node/'
+    local omit='crm_attribute'
+    [[ -n ${PAIR_MEMBERS:-} ]] || omit+='\|qdevice'
+    follow $PAGE "Turn it on" "/$omit/d; s/\$/ # on every node/"
     at n1 _pair_is_one || fail "no cluster: $(on n1 crm_mon --one-shot 2>&1)"
     follow $PAGE "Turn it on" '/crm_attribute/!d'
     settled # a fence device that is changed during its monitor never answers
