@@ -11,6 +11,7 @@
 #include "storage/nfs-lease.h"
 #include "scratch_dir.h"
 #include "unit.h"
+#include "pacemaker/fence-devices.h"
 
 #define NODE(name)                                                             \
     "<node uname='" name "'><instance_attributes><nvpair "                     \
@@ -45,11 +46,12 @@ MOCK(bool, qm__cib_load_without_vms, int64_t deadline, qm_cib **ret,
     return qm__cib_parse(xml, ret, error);
 }
 
-MOCK(bool, qm__fencing_history, const char *name, int64_t deadline, int64_t *us,
-     bool *fencing, GError **error)
+MOCK(bool, qm__fencing_history, const char *name, int64_t deadline,
+     qm_fencings *ret, GError **error)
 {
-    *us = now.unfenced ? 0 : fenced_us;
-    *fencing = now.fencing;
+    int64_t end_us = now.unfenced ? 0 : fenced_us;
+
+    *ret = (qm_fencings){end_us, now.age_s >= 0 ? end_us : 0, now.fencing};
     return true;
 }
 
@@ -120,6 +122,7 @@ only_a_freshly_fenced_node_and_only_once(void **state)
         {"same name", .twin = true},
         {"switched off", .off = true},
         {"expired", .age_s = 91},
+        {"dated in the future", .age_s = -3600},
     };
     g_autoptr(GPtrArray) mounts =
         qm__nfs_mounts_parse("s:/ /vms nfs4 vers=4.2,addr=192.0.2.1 0 0\n", "");
