@@ -33,6 +33,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/pools.h \
 	src/virt/qemu-locks.c \
 	src/virt/qemu-locks.h \
+	src/virt/qemu-log.c \
+	src/virt/qemu-log.h \
 	src/virt/remote-disks.c \
 	src/virt/remote-disks.h \
 	src/virt/stall.c \

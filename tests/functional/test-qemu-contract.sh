@@ -105,7 +105,10 @@ refused_states() {
     said=$(restore_changed $'\x05timer' timer timex)
     expect "$said" 'load of migration failed|error while loading state'
     [[ $said != *"device 'cpu'"* ]] || fail "it blames the CPU: $said"
-    expect "$(restore_changed $'\x0acpu_common' cpu/ cpu/?)" "device 'cpu'"
+    said=$(restore_changed $'\x0acpu_common' cpu/ cpu/?)
+    # Some versions name the device only in the log, after libvirt's line of the start.
+    expect "$said $(tac "$QM_LAB_DIR/nodes/n1/log/libvirt/qemu/vm.log" |
+        sed '/: starting up libvirt/q')" "error while loading state.*device 'cpu'"
     on n1 virsh -q restore "$SAVED"
 }
 

@@ -789,6 +789,10 @@ check_PROGRAMS += tests/unit/vm_states_test
 TESTS += tests/unit/vm_states_test
 tests_unit_vm_states_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/qemu_log_test
+TESTS += tests/unit/qemu_log_test
+tests_unit_qemu_log_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/doctor_selinux_test
 TESTS += tests/unit/doctor_selinux_test
 tests_unit_doctor_selinux_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

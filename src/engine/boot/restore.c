@@ -27,6 +27,7 @@
 #include "hints/clocks.h"
 #include "engine/give-way.h"
 #include "engine/record/guest-events.h"
+#include "virt/qemu-log.h"
 
 #define DOMAIN_AGAIN_MS 5
 #define CLOCK_AT_MOST   (200 * QM_MS) /* the guest is paused meanwhile */
@@ -195,6 +196,8 @@ load_failed(qm_engine *e, qm_load *load, GError *why, GError **error)
         g_error_free(why);
         why = g_steal_pointer(&also);
     }
+    qm__qemu_log_name_device(QM_QEMU_LOG_DIR, qm_vault_get_info(e->vault)->name,
+                             why);
     load->fault = load->unread ? fault_of_vault(why) : qm__engine_fault(why);
     (void) qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER, e->t.end,
                               NULL);
