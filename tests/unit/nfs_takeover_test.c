@@ -22,11 +22,12 @@ typedef struct {
     unsigned ended; /* the expected number of leases */
     bool member, rejoins, inquorate, returned, unfenced, fencing, twin, off;
     int age_s;
+    unsigned lapse; /* the look that finds no quorum, counted from 1 */
 } scenario;
 
 static scenario now;
 static int64_t fenced_us;
-static unsigned ended;
+static unsigned ended, looks;
 
 MOCK(bool, qm__cib_load_without_vms, int64_t deadline, qm_cib **ret,
      GError **error)
@@ -64,7 +65,7 @@ MOCK(bool, qm__cluster_node, qm_cluster *c, const char *name, qm_node *node,
 
 MOCK(bool, qm__cluster_quorate, qm_cluster *c, bool *quorate, GError **error)
 {
-    *quorate = !now.inquorate;
+    *quorate = !now.inquorate && ++looks != now.lapse;
     return true;
 }
 
@@ -77,7 +78,7 @@ MOCK(bool, qm__cluster_is_member, qm_cluster *c, uint32_t id, bool *member,
 
 MOCK(int64_t, qm__cluster_lag, qm_cluster *c)
 {
-    return 0;
+    return now.lapse != 0 ? 60 * QM_S : 0;
 }
 
 MOCK(bool, qm__nfs_connect, const qm_nfs_mount *mount, int64_t deadline,
@@ -116,6 +117,8 @@ only_a_freshly_fenced_node_and_only_once(void **state)
         {"member", .member = true},
         {"rejoins meanwhile", .rejoins = true},
         {"no quorum", .inquorate = true},
+        {"quorum lapses before it", .ended = 1, .lapse = 2},
+        {"quorum lapses in its last step", .ended = 1, .lapse = 3},
         {"returned and lost again", .returned = true},
         {"shut down", .unfenced = true},
         {"being fenced", .fencing = true},
@@ -133,11 +136,12 @@ only_a_freshly_fenced_node_and_only_once(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
         now = table[i];
         fenced_us = g_get_real_time() - now.age_s * QM_S;
-        ended = 0;
-        qm__nfs_take_over(&t);
-        qm__nfs_take_over(&t);
-        if (ended != now.ended)
-            fail_msg("%s: %u leases were ended", now.name, ended);
+        ended = looks = 0;
+        for (int start = 0; start < 2; start++) {
+            qm__nfs_take_over(&t);
+            if (ended != now.ended)
+                fail_msg("%s: %u leases were ended", now.name, ended);
+        }
     }
 }
 

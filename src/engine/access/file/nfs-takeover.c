@@ -18,6 +18,7 @@
 #include "storage/nfs-lease.h"
 
 #define SERVER_AT_MOST (10 * QM_S)
+#define QUORUM_AT_MOST (5 * QM_S)
 #define POLL           (100 * QM_MS)
 
 typedef struct {
@@ -27,17 +28,24 @@ typedef struct {
     int64_t fenced_us;
 } fenced_node;
 
+/* A quorum device's vote can lapse for a moment. */
 static bool
 is_still_out(void *opaque, GError **error)
 {
     const fenced_node *f = opaque;
+    int64_t until = MIN(
+        f->t->deadline,
+        qm__deadline_in(MIN(qm__cluster_lag(f->t->cluster), QUORUM_AT_MOST)));
     bool member, quorate;
     qm_node node;
 
-    if (!qm__cluster_node(f->t->cluster, f->client->node, &node, error) ||
-        !qm__cluster_quorate(f->t->cluster, &quorate, error) ||
-        !qm__cluster_is_member(f->t->cluster, node.id, &member, error))
+    if (!qm__cluster_node(f->t->cluster, f->client->node, &node, error))
         return false;
+    do {
+        if (!qm__cluster_quorate(f->t->cluster, &quorate, error) ||
+            !qm__cluster_is_member(f->t->cluster, node.id, &member, error))
+            return false;
+    } while (!quorate && !member && qm__poll_again(POLL, until));
     if (member || !quorate)
         g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED,
                             member ? "it is a cluster member"
