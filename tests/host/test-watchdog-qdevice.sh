@@ -18,13 +18,14 @@ on_members() { # SCRIPT
     if ! on n2 sh -ec "$1" || ! wait $first; then fail "this fails: $1"; fi
 }
 
-# The server is on link 0, so a node that is cut off loses it, too.
+# The server is on link 0, so a node that is cut off loses it, too.  It has to be
+# patient with heartbeats: a busy host's time passes more slowly than an idle one's.
 use_quorum_device() {
     local device='device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.1.0.3\ntls: off\nalgorithm: ffsplit\n}\n}'
     remove_board
     on_both on_host systemctl stop pacemaker corosync
-    works n3 sh -c 'echo "COROSYNC_QNETD_OPTIONS=\"-s off\"" >>/etc/default/corosync-qnetd &&
-        systemctl start corosync-qnetd'
+    works n3 sh -c 'echo "COROSYNC_QNETD_OPTIONS=\"-s off -S dpd_interval_coefficient=6\"" \
+        >>/etc/default/corosync-qnetd && systemctl start corosync-qnetd'
     on_members "sed -zi 's/ node {\n  name: n3[^}]*}\n//; s/corosync_votequorum\n/&$device\n/' \
             /etc/corosync/corosync.conf
         CIB_file=/var/lib/pacemaker/cib/cib.xml cibadmin --delete --xml-text '<node id=\"3\"/>'
