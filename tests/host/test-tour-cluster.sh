@@ -37,7 +37,7 @@ reports() {
 
 serial_console() {
     # shellcheck disable=SC2094 # it types Ctrl-] once the guest has written a line
-    { wait_until 100 grep -aq TICK "$TMPDIR/console"; printf '\035'; } |
+    { wait_until 100 grep -aq 'TICK boot=.* disk=' "$TMPDIR/console"; printf '\035'; } |
         on n2 quickmig console web >"$TMPDIR/console" || fail "no console"
     grep -aq "boot=${BOOT[web]}" "$TMPDIR/console" || fail "the console is silent"
 }
