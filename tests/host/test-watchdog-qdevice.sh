@@ -4,12 +4,13 @@
 # timeout: 3000
 # all: it boots three emulated hosts, and one of them twice again
 #
-# Fencing by watchdog alone, on two nodes with a quorum device on n3.  With the device's
-# default timeouts sbd resets nothing, and Pacemaker's report of a fencing must not count.
+# Fencing by watchdog alone, on two nodes with a quorum device on n3.  Once SBD has a disk,
+# a node that is cut off keeps running, and Pacemaker's report of a fencing must not count.
 
 # shellcheck source=tests/host/trio.sh
 . "${QM_SRC:?the source directory}/tests/host/trio.sh" || exit 1
 isolate "$@"
+DISK=/dev/disk/by-id/virtio-shared
 
 on_members() { # SCRIPT
     local first
@@ -37,12 +38,13 @@ use_quorum_device() {
     at n1 _pair_is_one || fail "no cluster: $(on n1 crm_mon --one-shot 2>&1)"
 }
 
-restore_timeouts() {
+add_disk() {
     pair_on n2
     settled
     works n1 quickmig cluster stop --yes
+    works n1 sbd -d $DISK -1 10 -4 20 create
     on_members "systemctl stop pacemaker corosync
-        sed -i '/timeout:/d' /etc/corosync/corosync.conf"
+        echo SBD_DEVICE=$DISK >>/etc/default/sbd"
     on_members 'systemctl start pacemaker corosync-qdevice'
     at n1 _pair_is_one || fail "no cluster: $(on n1 crm_mon --one-shot 2>&1)"
     works n1 quickmig cluster start
@@ -50,7 +52,7 @@ restore_timeouts() {
 
 # With "freeze", n2 keeps its guest however long n1 takes.
 unarmed_watchdog() {
-    step "a partition, with the quorum device's default timeouts"
+    step "a partition, with a disk that no fence device uses"
     works n1 crm_attribute --name no-quorum-policy --update freeze
     works n1 crm configure location on-n2 "$VM" 10000: n2
     works n1 quickmig start "$VM"
@@ -84,5 +86,5 @@ fails_over "two nodes, a partition" cable cut n2 0 1
 n2_returns
 fails_over "two nodes, power loss" kill -KILL "${PAIR_PID[n2]}"
 disk_is_intact
-restore_timeouts
+add_disk
 unarmed_watchdog

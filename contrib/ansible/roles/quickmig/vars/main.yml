@@ -9,7 +9,7 @@ quickmig_receivers: "{{ [quickmig_notify, quickmig_heartbeat] | flatten | select
 quickmig_state_dir: /var/lib/quickmig-ansible
 quickmig_memory_secret: "{{ 'quickmig memory' | to_uuid }}"
 quickmig_uses_watchdog: "{{ quickmig_watchdog_fencing | bool }}"
-# sbd resets no node if sync_timeout exceeds the watchdog's timeout.
+# sbd does not start if sync_timeout exceeds the watchdog's timeout.
 quickmig_quorum_timeouts: timeout=3000 sync_timeout=5000
 quickmig_uses_directory: "{{ quickmig_nfs != '' or quickmig_ceph == '' }}"
 
