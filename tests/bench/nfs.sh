@@ -181,6 +181,7 @@ else
     works n1 virsh suspend peer
     migrations warmup # the emulator translates all of the code
     for ((round = 0; round < ROUNDS; round++)); do migrations downtime; done
+    for node in n1 n2; do on $node tail -n 40 /var/log/quickmig/quickmig.log; done
 fi
 jq -sc 'group_by(.name) | map({key: .[0].name, value: (map(.ms) | sort |
     {median: ((.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2), all: .})}) |

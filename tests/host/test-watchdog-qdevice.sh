@@ -10,7 +10,7 @@
 # shellcheck source=tests/host/trio.sh
 . "${QM_SRC:?the source directory}/tests/host/trio.sh" || exit 1
 isolate "$@"
-DISK=/dev/disk/by-id/virtio-shared
+DISK=/dev/vdd
 
 on_members() { # SCRIPT
     local first
