@@ -49,6 +49,7 @@ virtual_domain() {
         <instance_attributes id='vm-web-instance_attributes'>
         <nvpair id='vm-web-config' name='config' value='$CONFIG'/>
         <nvpair id='vm-web-hypervisor' name='hypervisor' value='qemu:///system'/>
+        <nvpair id='vm-web-migrateport' name='migrateport' value='49200'/>
         </instance_attributes><operations>
         <op id='vm-web-start' name='start' interval='0' timeout='120s'/>
         <op id='vm-web-stop' name='stop' interval='0' timeout='120s'/>
@@ -103,6 +104,8 @@ there() {
     vm_remember web
     ends n1 0 quickmig protect web --vault "$VAULT" --dry-run
     says "Resource vm-web changes in place"
+    ends n1 4 script -qec "quickmig protect web --vault $VAULT" /dev/null <<<n
+    says "not converted: migrateport=49200"
     is_of heartbeat
     ends n1 0 quickmig protect web --vault "$VAULT"
     says "is protected; it runs on n1"
