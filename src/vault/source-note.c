@@ -222,6 +222,12 @@ same_snapshots(const qm_source_note *a, const qm_source_note *b)
 }
 
 bool
+qm__source_note_same_disks(const qm_source_note *a, const qm_source_note *b)
+{
+    return same_disks(a->disks, b->disks);
+}
+
+bool
 qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
 {
     return same_disks(a->disks, b->disks) && same_disks(a->added, b->added) &&

@@ -62,6 +62,9 @@ bool qm__source_note_in(const char *text, size_t length, qm_source_note **ret,
                         GError **error);
 /* The same disks in the same places? */
 bool qm__source_note_same(const qm_source_note *a, const qm_source_note *b);
+/* Only of the disks that are not as the XML says. */
+bool
+qm__source_note_same_disks(const qm_source_note *a, const qm_source_note *b);
 /* The first disk that a start on @node_id cannot have as it is; NULL: none. */
 const qm_disk *
 qm__source_note_bound(const qm_source_note *note, uint32_t node_id);

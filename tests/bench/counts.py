@@ -39,7 +39,7 @@ def batches(lab):
         cluster.measure(step)
         if step == "drain":
             check_programs("ten VMs: drain",
-                           started(cluster, "own_programs", began), 80, 10)
+                           started(cluster, "own_programs", began), 70, 10)
         if step != "idle":
             cluster.meter.await_idle(time.time(),
                                      IDLE if step == "drain" else 8)

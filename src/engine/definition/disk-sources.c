@@ -223,10 +223,14 @@ compare(qm_engine *e, bool plugged, GError **error)
         !qm__source_note_same(now, e->sources) ||
         (!qm__source_note_empty(now) &&
          e->sources->generation < now->generation)) {
+        bool redefined = e->record.sequence != sequence ||
+                         !qm__source_note_same_disks(now, e->sources);
+
         if (!qm__sources_write(e, now, error))
             return false;
         tell(e, now);
-        qm__definition_publish(e->vault, e->resource);
+        (redefined ? qm__definition_publish
+                   : qm__definition_announce)(e->vault, e->resource);
         if (!qm__sources_reload(e, error))
             return false;
         qm__disks_standby_direct(e);

@@ -63,6 +63,15 @@ qm__definition_sync(qm_vault *vault, const char *resource)
 }
 
 void
+qm__definition_announce(qm_vault *vault, const char *resource)
+{
+    g_autoptr(qm_definition) d = copy(vault, resource);
+
+    if (d != NULL)
+        qm__hints_changed(d->uuid, d->name, resource);
+}
+
+void
 qm__definition_publish(qm_vault *vault, const char *resource)
 {
     g_autoptr(qm_definition) d = copy(vault, resource);

@@ -14,6 +14,9 @@ void qm__definition_sync(qm_vault *vault, const char *resource);
 /* The same after this node has changed the definition, and notifies the other
  * nodes. */
 void qm__definition_publish(qm_vault *vault, const char *resource);
+/* The same for a change that leaves the XML and the disks' sources, and so the
+ * node attribute, as they are. */
+void qm__definition_announce(qm_vault *vault, const char *resource);
 /* The node that has published a change which @d lacks; NULL: none.  Caller
  * frees. */
 bool qm__definition_newer_on(const qm_definition *d, int64_t deadline,
