@@ -13,7 +13,6 @@
 #include "base/fail.h"
 #include "agent.h"
 #include "base/log.h"
-#include "base/patience.h"
 #include "engine/outage/share-outage.h"
 #include "engine/action/in-place.h"
 #include "pacemaker/failover.h"
@@ -119,9 +118,9 @@ with_engine(qm_agent *a, bool (*open)(qm_engine *, GError **), engine_step step,
     ocf_code code = OCF_SUCCESS;
     bool ok;
 
-    if (!qm__is_later())
-        qm__hung_calls_give_way(a->resource);
-    ok = open_with(a, open, &error) && step(a, &error);
+    begin_engine(a);
+    qm__job_enter(a->engine, QM_JOB_ACTION);
+    ok = open(a->engine, &error) && step(a, &error);
     qm__watchdog_stop(watchdog);
     if (!ok) {
         code = qm__agent_failed(a, error);
@@ -216,8 +215,7 @@ may_reach_storage(const qm_agent *a, GError **error)
 static bool
 begin_start(qm_engine *e, GError **error)
 {
-    if (!qm__is_later())
-        qm__silent_targets_give_way();
+    qm__job_enter(e, QM_JOB_START_OPEN);
     qm__engine_start_begins(e);
     return qm__engine_open_patiently(e, error);
 }
@@ -336,12 +334,6 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
     }
 }
 
-static bool
-always(int64_t silence)
-{
-    return true;
-}
-
 /* After a start that has just failed for its storage, a stop needs no vault.
  * The failover for which that start gave way may wait for this action, too. */
 static bool
@@ -350,9 +342,9 @@ open_to_stop(qm_agent *a, GError **error)
     bool ok;
 
     if (qm__start_has_just_failed(a->engine))
-        qm__patience_ends_if(always);
+        qm__job_enter(a->engine, QM_JOB_STOP_AFTER_FAILURE);
     ok = open_patiently(a, NULL, error);
-    qm__patience_ends_if(NULL);
+    qm__job_enter(a->engine, QM_JOB_ACTION);
     return ok;
 }
 
@@ -364,8 +356,8 @@ qm__do_stop(qm_agent *a)
     g_autoptr(GError) why = NULL;
     ocf_code code = OCF_SUCCESS;
 
-    qm__hung_calls_give_way(a->resource);
     begin_engine(a);
+    qm__job_enter(a->engine, QM_JOB_ACTION);
     if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
     } else if (!qm__stop_await_disks(a->engine, &error)) {
@@ -394,19 +386,13 @@ wait_to_look(qm_engine *e, GError **error)
 }
 
 static bool
-during_failover(int64_t silence)
-{
-    return qm__node_left_lately();
-}
-
-static bool
 open_to_probe(qm_agent *a, GError **error)
 {
     bool ok;
 
-    qm__patience_ends_if(during_failover);
+    qm__job_enter(a->engine, QM_JOB_PROBE_OPEN);
     ok = open_engine(a, error);
-    qm__patience_ends_if(NULL);
+    qm__job_enter(a->engine, QM_JOB_PLAIN);
     return ok;
 }
 

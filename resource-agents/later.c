@@ -20,8 +20,9 @@
 #include "base/fail.h"
 #include "agent.h"
 #include "launch.h"
+#include "engine/give-way.h"
 #include "engine/migrate/queue-wait.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 
 #define LATER      "QM_START_LATER"
 #define BEGIN_TIME (10 * QM_S) /* until it has the VM's lock */
@@ -60,7 +61,7 @@ await(const qm_engine *e, GPid pid, GError **error)
         MIN(qm__deadline_in(BEGIN_TIME), qm__engine_timeouts(e)->end);
 
     while (!qm__passed(until) && waitpid(pid, NULL, WNOHANG) == 0) {
-        if (qm__engine_is_later(e))
+        if (qm__job_runs(qm__engine_uuid(e), QM_JOB_QUEUED_START))
             return true;
         g_usleep(LOOK_AGAIN);
     }
@@ -97,10 +98,11 @@ qm__wait_for_start(qm_agent *a, GError **error)
 {
     qm_engine *e = a->engine;
 
-    if (!qm__engine_lock(e, QM_WORKER_REAP, qm__engine_timeouts(e)->work,
+    qm__job_enter(e, QM_JOB_QUEUED_START);
+    if (!qm__engine_lock(e, QM_BY_START_OR_STOP, qm__engine_timeouts(e)->work,
                          error) ||
-        !qm__worker_register(qm__engine_uuid(e), NULL, NULL, error) ||
-        !qm__engine_say_later(e, error) ||
+        !qm__job_register(qm__engine_uuid(e), QM_JOB_QUEUED_START, NULL,
+                          error) ||
         !qm__engine_take_turn(e, 0, INT64_MAX, false, error))
         return false;
     a->began = qm__now();

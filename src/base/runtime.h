@@ -5,7 +5,7 @@
 
 /*
  * This node's volatile state below /run/quickmig (QM_RUN_DIR in tests):
- *   vm/UUID/lock       one actor a VM and node
+ *   vm/UUID/lock       one actor a VM and node; see engine/job-record.c
  *   vm/UUID/action     marker: an action is (or was cut off) under way
  *   vm/UUID/tombstone  image id that must not be revived here
  *   vm/UUID/room       nothing: space for when there is none left

@@ -92,8 +92,7 @@ struct qm_engine {
     qm_live *live;        /* of a live save under way; NULL: none */
     qm_early *early;      /* a boot that is being prepared; NULL: none */
     qm_turn *turn;        /* its memory may be copied; NULL: not asked for */
-    bool late;       /* its turn would come too late, or a failover waits */
-    bool background; /* this start goes on after Pacemaker's action */
+    bool late; /* its turn would come too late, or a failover waits */
     char *firmware_doubt; /* for the history of a boot; see firmware.h */
     qm_copy copy;
     struct {
@@ -111,9 +110,11 @@ struct qm_engine {
     bool leaving;    /* the guest returns to libvirt */
     bool rehearsal;  /* the VM runs elsewhere: its files must not be touched */
     bool plain_stop; /* its save is not part of a move with its storage */
-    /* Arranges to finish later, and may reword @why; see give-way.h.  False,
-     * or NULL: the work has to be finished now. */
-    bool (*give_way)(qm_engine *e, GError **why);
+    qm_job_kind job;
+    char *purpose;    /* of a migration; see qm__job_purpose() */
+    bool must_finish; /* it could not yield in this phase */
+    /* A stop's way to yield.  It may reword @why. */
+    bool (*postpone)(qm_engine *e, GError **why);
     GError *failover;   /* that was waiting at the last query; NULL: none */
     int64_t next_query; /* monotonic µs */
     bool last_save_known;
@@ -138,7 +139,7 @@ void qm__take_edited_xml(char **xml, char *next);
 /* A new connection to libvirt, after a call that did not come back. */
 bool qm__engine_reconnect(qm_engine *e, const uint8_t *uuid, GError **error);
 /* qm__engine_lock() of a VM whose vault may be unreachable. */
-bool qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
+bool qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_newcomer who,
                         int64_t deadline, GError **error);
 /* Takes it if it is free: an action under way must not hold up a look. */
 bool qm__engine_try_lock(qm_engine *e);

@@ -11,6 +11,7 @@
 #include <quickmig/record.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "engine/job-record.h"
 #include "hints/job.h"
 #include "pacemaker/cluster.h"
 #include "config/params.h"
@@ -82,13 +83,9 @@ void qm__engine_set_mode(qm_engine *e, qm_mode mode);
 void qm__engine_report(qm_engine *e, const char *step, const char *format, ...)
     G_GNUC_PRINTF(3, 4);
 
-/* What to do with a quickmigd worker that holds the VM's lock. */
-typedef enum {
-    QM_WORKER_REAP, /* end it */
-    QM_WORKER_WAIT, /* let it come to its end, unless it has stalled */
-} qm_worker_rule;
-/* Takes the VM's node lock, if this engine has not got it. */
-bool qm__engine_lock(qm_engine *e, qm_worker_rule rule, int64_t deadline,
+/* Takes the VM's node lock, if this engine has not got it.  @who decides what
+ * happens to the job that has it; see job-table.h. */
+bool qm__engine_lock(qm_engine *e, qm_newcomer who, int64_t deadline,
                      GError **error);
 /* Takes it only if it is free, and reads the record.  @ret_owner: it was free,
  * and this node owns the VM. */

@@ -75,17 +75,50 @@ qm__engine_delays_fencing(qm_engine *e)
            e->failover->code == QM_ERROR_LOST;
 }
 
+static bool
+is_repeated(qm_engine *e)
+{
+    e->postponed =
+        e->postponed ||
+        (qm__engine_is_repeatable(e) &&
+         qm__may_give_way_again(qm__engine_uuid(e), e->record.generation));
+    return e->postponed;
+}
+
+/* Arranges for the work to be finished later.  False: it cannot. */
+static bool
+yield(qm_engine *e, GError **why)
+{
+    switch (qm__job_row(e->job)->yield) {
+    case QM_YIELD_NEVER:
+        break;
+    case QM_YIELD_RETRY:
+        return qm__daemon_runs();
+    case QM_YIELD_BACKGROUND:
+        e->late = true; /* the agent does the rest; an image stays valid */
+        return true;
+    case QM_YIELD_POSTPONE:
+        return e->postpone(e, why);
+    case QM_YIELD_REPEAT:
+        return is_repeated(e);
+    case QM_YIELD_CANCEL:
+        return true; /* migrate_to then decides for itself */
+    }
+    return false;
+}
+
 bool
 qm__engine_may_continue(void *engine, GError **error)
 {
     qm_engine *e = engine;
     g_autoptr(GError) why = NULL;
 
-    if (e->give_way == NULL || qm__engine_no_failover(e, &why))
+    if (qm__job_row(e->job)->yield == QM_YIELD_NEVER || e->must_finish ||
+        qm__engine_no_failover(e, &why))
         return true;
-    if (e->give_way(e, &why))
+    if (yield(e, &why))
         return qm__fail(error, QM_ERROR_CANCELLED, "%s", why->message);
-    e->give_way = NULL;
+    e->must_finish = true;
     return true;
 }
 
@@ -111,15 +144,7 @@ qm__may_give_way_again(const uint8_t *uuid, uint64_t generation)
     return count <= TIMES_MAX;
 }
 
-bool
-qm__migration_give_way(qm_engine *e, GError **why)
-{
-    e->postponed =
-        e->postponed ||
-        (qm__engine_is_repeatable(e) &&
-         qm__may_give_way_again(qm__engine_uuid(e), e->record.generation));
-    return e->postponed;
-}
+/* --- storage that does not answer ---------------------------------------- */
 
 static struct {
     GMutex mutex; /* for what follows */
@@ -157,40 +182,54 @@ delays_failover(int64_t silence)
     return hung.answer;
 }
 
-void
-qm__hung_calls_give_way(const char *resource)
-{
-    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&hung.mutex);
-
-    hung.resource = g_intern_string(resource);
-    qm__share_give_up_if(delays_failover);
-}
-
 static bool
 delays_failover_and_is_retried(int64_t silence)
 {
     return qm__daemon_runs() && delays_failover(silence);
 }
 
-void
-qm__silent_targets_give_way(void)
+static bool
+node_has_left(int64_t silence)
 {
-    qm__patience_ends_if(delays_failover_and_is_retried);
+    return qm__node_left_lately();
 }
 
-/* migrate_to then decides for itself. */
 static bool
-end_precopy(qm_engine *e, GError **why)
+outage_lasts(int64_t silence)
+{
+    return silence > QM_OUTAGE_PATIENCE;
+}
+
+static bool
+always(int64_t silence)
 {
     return true;
 }
 
 void
-qm__precopy_is_awaited(qm_engine *e)
+qm__job_enter(qm_engine *e, qm_job_kind kind)
 {
-    qm__hung_calls_give_way(e->resource);
-    e->give_way = end_precopy;
-    e->next_query = qm__deadline_in(INTERVAL);
+    static bool (*const ends_if[])(int64_t silence) = {
+        [QM_UNTIL_DEADLINE] = NULL,
+        [QM_UNTIL_FAILOVER] = delays_failover,
+        [QM_UNTIL_RETRY] = delays_failover_and_is_retried,
+        [QM_UNTIL_NODE_LEFT] = node_has_left,
+        [QM_UNTIL_OUTAGE] = outage_lasts,
+        [QM_UNTIL_SILENCE] = always,
+    };
+    const qm_job_row *row = qm__job_row(kind);
+
+    if (!e->scheduled && row->record == NULL)
+        return;
+    e->job = kind;
+    e->must_finish = false;
+    if (kind == QM_JOB_PRECOPY_AWAITED) /* it usually ends sooner */
+        e->next_query = qm__deadline_in(INTERVAL);
+    g_mutex_lock(&hung.mutex);
+    hung.resource = g_intern_string(e->resource);
+    g_mutex_unlock(&hung.mutex);
+    qm__share_give_up_if(ends_if[row->file_server]);
+    qm__patience_ends_if(ends_if[row->target]);
 }
 
 /* A query must not lengthen a short downtime. */

@@ -11,6 +11,11 @@
 
 #define QM_OUTAGE_PATIENCE (30 * QM_S) /* other actions wait for a stop */
 
+/* From now on, this process yields, and waits for silent storage, as that row
+ * of the job table says.  An action's work that Pacemaker has not scheduled
+ * delays no failover, so it stays QM_JOB_PLAIN. */
+void qm__job_enter(qm_engine *e, qm_job_kind kind);
+
 /* CANCELLED: a failover waits for this action. */
 bool qm__engine_no_failover(qm_engine *e, GError **error);
 /* The same for another thread, with an engine of its own.  Its errors are those
@@ -30,16 +35,5 @@ bool qm__migration_may_continue(qm_engine *e, GError **error);
 bool qm__engine_is_repeatable(qm_engine *e);
 /* Counts, or a VM that keeps crashing would prevent the action for good. */
 bool qm__may_give_way_again(const uint8_t *uuid, uint64_t generation);
-/* The give_way of migrate_to: Pacemaker repeats it after the failover. */
-bool qm__migration_give_way(qm_engine *e, GError **why);
-
-/* From now on, this process waits for a hung file server only while no failover
- * waits for it. */
-void qm__hung_calls_give_way(const char *resource);
-/* After that: the same for an iSCSI target or Ceph, if quickmigd runs.  Only
- * for a start, which has no guest's memory to lose, and is retried. */
-void qm__silent_targets_give_way(void);
-/* migrate_to waits for this worker, so it gives way from now on. */
-void qm__precopy_is_awaited(qm_engine *e);
 
 #endif

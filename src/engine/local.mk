@@ -126,6 +126,10 @@ src_libqmcore_la_SOURCES += \
 	src/engine/integrity/shared-disks.h \
 	src/engine/integrity/shared-paths.c \
 	src/engine/integrity/shared-paths.h \
+	src/engine/job-record.c \
+	src/engine/job-record.h \
+	src/engine/job-table.c \
+	src/engine/job-table.h \
 	src/engine/local.c \
 	src/engine/local.h \
 	src/engine/migrate/dead-worker.c \
@@ -183,6 +187,4 @@ src_libqmcore_la_SOURCES += \
 	src/engine/state/queue.h \
 	src/engine/state/stop-request.c \
 	src/engine/state/stop-request.h \
-	src/engine/state/worker.c \
-	src/engine/state/worker.h \
 	$(NULL)

@@ -33,6 +33,7 @@
 #include "node/reconcile/reconcile.h"
 #include "engine/data/data-job.h"
 #include "idle-copies.h"
+#include "engine/job-record.h"
 
 #define URI      "qemu:///system"
 #define EVERY_MS 2000
@@ -112,7 +113,7 @@ is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
 {
     g_autofree char *now = qm__domain_summary(domain);
     g_autofree char *recorded = qm__note_read(uuid, QM_NOTE_SUMMARY);
-    g_autofree char *lock = qm__vm_path(uuid, "lock");
+    g_autofree char *lock = qm__slot_path(uuid, QM_SLOT_GUEST);
     bool first = last->summary[0] == '\0', changed;
 
     if (now == NULL || qm__lock_is_held(lock))

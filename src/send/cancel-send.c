@@ -14,6 +14,7 @@
 #include "base/timeouts.h"
 #include "ops/lookup/vault-access.h"
 #include "send.h"
+#include "engine/job-record.h"
 
 #define LOOK  (100 * 1000) /* µs */
 #define CLEAR (600 * QM_S) /* merging its disks takes its time */
@@ -54,7 +55,7 @@ is_sending(pid_t pid)
 static bool
 stop_sender(const send_note *note, GError **error)
 {
-    g_autofree char *lock = qm__vm_path(note->uuid, "lock");
+    g_autofree char *lock = qm__slot_path(note->uuid, QM_SLOT_GUEST);
     int64_t until = qm__deadline_in(CLEAR);
     pid_t pid = 0, asked = 0;
 

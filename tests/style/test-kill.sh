@@ -19,8 +19,7 @@ src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
 src/engine/access/iscsi/gate-start.c
-src/engine/data/data-job.c
-src/engine/state/worker.c
+src/engine/job-record.c
 src/node/runner.c
 src/send/cancel-send.c
 src/send/import.c

@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "unit.h"
 #include "engine/engine-private.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 
 #define VAULT "/vm/vault"
 
@@ -36,7 +36,7 @@ start_worker(void)
 
         if (!qm__lock_take(path, "receive", qm__deadline_in(QM_S), &lock,
                            NULL) ||
-            !qm__worker_register(uuid, NULL, NULL, NULL))
+            !qm__job_register(uuid, QM_JOB_RECEIVE, NULL, NULL))
             _exit(1);
         (void) !write(ready[1], "", 1);
         for (;;)

@@ -286,10 +286,10 @@ check_PROGRAMS += tests/unit/turn_test
 TESTS += tests/unit/turn_test
 tests_unit_turn_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
-check_PROGRAMS += tests/unit/worker_test
-TESTS += tests/unit/worker_test
-tests_unit_worker_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
-tests_unit_worker_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=poll
+check_PROGRAMS += tests/unit/job_record_test
+TESTS += tests/unit/job_record_test
+tests_unit_job_record_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_job_record_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=poll
 
 check_PROGRAMS += tests/unit/url_parse_test
 TESTS += tests/unit/url_parse_test
@@ -617,6 +617,9 @@ tests_unit_agent_codes_test_LDADD = \
 check_PROGRAMS += tests/unit/lifecycle-doc
 tests_unit_lifecycle_doc_SOURCES = tests/unit/lifecycle-doc.c
 tests_unit_lifecycle_doc_LDADD = src/libqmcore.la
+
+check_PROGRAMS += tests/unit/job-table-doc
+tests_unit_job_table_doc_LDADD = src/libqmcore.la
 
 .PHONY: update-lifecycle-doc
 update-lifecycle-doc: tests/unit/lifecycle-doc

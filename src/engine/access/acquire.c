@@ -11,7 +11,7 @@
 #include "engine/access/file/nfs-unblock.h"
 #include "engine/engine-private.h"
 #include "image/stream.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "vault/long-cause.h"
 
 #define LOCK_LOOK (100 * QM_MS) /* how often its holder is looked at */
@@ -23,20 +23,22 @@ qm__engine_time_vault(qm_engine *e)
     qm__vault_set_deadline(e->vault, MAX(e->t.work, qm__engine_storage(e)));
 }
 
-/* Takes the lock, and gets a worker out of the way as @rule says. */
 static bool
-get_lock(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
-         int64_t deadline, GError **error)
+get_lock(qm_engine *e, const uint8_t *uuid, qm_newcomer who, int64_t deadline,
+         GError **error)
 {
-    g_autofree char *path = qm__vm_path(uuid, "lock");
+    g_autofree char *path = qm__slot_path(uuid, QM_SLOT_GUEST);
     /* A worker is silent during each call, which a slow host prolongs. */
-    int64_t silence = rule == QM_WORKER_REAP ? 0 : e->t.call;
+    const qm_contender c = {who, e->purpose, e->t.storage, e->t.call};
 
     for (;;) {
         g_autoptr(GError) why = NULL;
         int64_t until = MIN(deadline, qm__deadline_in(LOCK_LOOK));
+        qm_job_rule done = qm__job_contend(uuid, QM_SLOT_GUEST, &c);
 
-        if (qm__worker_reap(uuid, silence))
+        if (done == QM_RULE_FINISH)
+            qm__engine_report(e, "precopy", "told to finish the copy");
+        if (done == QM_RULE_KILL)
             qm__engine_report(
                 e, "worker",
                 "stopped quickmigd's worker, which was blocking this action");
@@ -49,7 +51,7 @@ get_lock(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
 }
 
 bool
-qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
+qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_newcomer who,
                    int64_t deadline, GError **error)
 {
     g_autofree char *dir = qm__vm_path(uuid, NULL);
@@ -57,7 +59,7 @@ qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
     if (e->lock != NULL)
         return true;
     if (!qm__runtime_prepare(uuid, error) ||
-        !get_lock(e, uuid, rule, deadline, error))
+        !get_lock(e, uuid, who, deadline, error))
         return false;
     QM_CRASH_POINT("locked");
     qm__fifo_sweep(dir);
@@ -65,12 +67,11 @@ qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
 }
 
 bool
-qm__engine_lock(qm_engine *e, qm_worker_rule rule, int64_t deadline,
-                GError **error)
+qm__engine_lock(qm_engine *e, qm_newcomer who, int64_t deadline, GError **error)
 {
     if (e->lock != NULL)
         return true;
-    if (!qm__engine_lock_vm(e, qm__engine_uuid(e), rule, deadline, error))
+    if (!qm__engine_lock_vm(e, qm__engine_uuid(e), who, deadline, error))
         return false;
     qm__engine_time_vault(e); /* its deadline was that of its opening */
     return true;
@@ -85,7 +86,7 @@ qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid)
         return true;
     if (!qm__runtime_prepare(uuid, NULL))
         return false;
-    path = qm__vm_path(uuid, "lock");
+    path = qm__slot_path(uuid, QM_SLOT_GUEST);
     return qm__lock_take(path, e->action, 0, &e->lock, NULL);
 }
 

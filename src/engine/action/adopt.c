@@ -96,7 +96,7 @@ qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error)
 static bool
 lock_and_find(qm_engine *e, qm_guest *ret_guest, GError **error)
 {
-    return qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) &&
+    return qm__engine_lock(e, QM_BY_START_OR_STOP, e->t.work, error) &&
            qm__engine_find_guest(e, ret_guest, error);
 }
 

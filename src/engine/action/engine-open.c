@@ -189,6 +189,7 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->mounted_by, g_free);
     g_clear_pointer(&e->xml, g_free);
     g_clear_pointer(&e->fitted, g_free);
+    g_clear_pointer(&e->purpose, g_free);
     g_clear_pointer(&e->gone_why, g_free);
     g_clear_pointer(&e->firmware_doubt, g_free);
 }

@@ -28,7 +28,7 @@
 static bool
 begin(qm_engine *e, const qm_state_row **ret_row, GError **error)
 {
-    if (!qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) ||
+    if (!qm__engine_lock(e, QM_BY_START_OR_STOP, e->t.work, error) ||
         !qm__engine_mark(e, error) ||
         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error) ||
         !qm__engine_need_xml(e, error) ||

@@ -13,7 +13,7 @@
 #include "engine/definition/copy-edits.h"
 #include "engine/guest/health.h"
 #include "engine/definition/disk-sources.h"
-#include "engine/migrate/queue-wait.h"
+#include "engine/job-record.h"
 #include "engine/firmware/firmware.h"
 #include "virt/remote-disks.h"
 #include "virt/vm-crash.h"
@@ -214,7 +214,7 @@ look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
         qm__disks_kill_stale(e);
     if (!qm_vault_read_record(e->vault, &e->record, error))
         return ask_node(e, ret_running, error);
-    if (!locked && qm__engine_is_later(e)) {
+    if (!locked && qm__job_runs(qm__engine_uuid(e), QM_JOB_QUEUED_START)) {
         *ret_running = true;
         return true;
     }

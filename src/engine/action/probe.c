@@ -29,6 +29,7 @@
 #include "engine/outage/share-outage.h"
 #include "postpone.h"
 #include "engine/access/iscsi/gate-client.h"
+#include "engine/job-record.h"
 
 #define GATE_SUFFIX ".control"
 
@@ -155,7 +156,8 @@ has_no_gate(qm_engine *e, const uint8_t *own, GError **error)
 static bool
 has_no_action(qm_engine *e, const uint8_t *own, GError **error)
 {
-    g_autofree char *path = own != NULL ? qm__vm_path(own, "lock") : NULL;
+    g_autofree char *path =
+        own != NULL ? qm__slot_path(own, QM_SLOT_GUEST) : NULL;
     pid_t holder = 0;
 
     if (own == NULL || e->lock != NULL ||

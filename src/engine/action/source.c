@@ -16,7 +16,7 @@
 #include "engine/migrate/queue-wait.h"
 #include "engine/migrate/refusal.h"
 #include "engine/migrate/speed-limit.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "engine/action/reclaim.h"
 #include "virt/vm-states.h"
@@ -183,7 +183,7 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
             return true;
         }
         if (e->precopy)
-            qm__worker_alive(qm__engine_uuid(e));
+            qm__job_alive(qm__engine_uuid(e));
         qm__hints_progress(e->hints);
         (void) poll(&p, 1, DAEMON_EVERY / QM_MS);
     }
@@ -406,18 +406,19 @@ move_locked(qm_engine *e, const char *target, GError **error)
     return false;
 }
 
+static void
+set_purpose(qm_engine *e, const char *target)
+{
+    g_free(e->purpose);
+    e->purpose = qm__job_purpose(target, e->params.image_secret);
+}
+
 bool
 qm__engine_migrate_to(qm_engine *e, const char *target, GError **error)
 {
-    e->give_way = e->scheduled ? qm__migration_give_way : NULL;
-    qm__speed_limit_shorten(e);
-    /* A worker that has copied most of it already comes to the end now; one
-     * for another target is in the way. */
-    if (qm__worker_go(qm__engine_uuid(e), target, e->params.image_secret))
-        qm__engine_report(e, "precopy", "told to finish the copy");
-    else
-        (void) qm__worker_reap(qm__engine_uuid(e), 0);
-    if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error) ||
+    qm__job_enter(e, QM_JOB_MIGRATE_TO);
+    set_purpose(e, target);
+    if (!qm__engine_lock(e, QM_BY_MIGRATION, e->t.work, error) ||
         !move_locked(e, target, error))
         return false;
     qm__engine_done(e);
@@ -432,13 +433,14 @@ qm__engine_precopy(qm_engine *e, const char *target, GError **error)
     bool ok;
 
     e->precopy = true;
-    if (!qm__engine_lock(e, QM_WORKER_WAIT, qm__engine_call(e, e->t.work),
-                         error))
+    qm__job_enter(e, QM_JOB_PRECOPY);
+    set_purpose(e, target);
+    if (!qm__engine_lock(e, QM_BY_OTHER, qm__engine_call(e, e->t.work), error))
         return false;
-    ok = qm__worker_register(qm__engine_uuid(e), target, e->params.image_secret,
-                             error) &&
+    ok = qm__job_register(qm__engine_uuid(e), QM_JOB_PRECOPY, e->purpose,
+                          error) &&
          move_locked(e, target, error);
-    qm__worker_unregister(qm__engine_uuid(e));
+    qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
     if (!ok)
         return false;
     qm__engine_done(e);

@@ -23,7 +23,8 @@
 #include "engine/engine-private.h"
 #include "engine/migrate/direct/switchover.h"
 #include "engine/definition/hotplug/disk-move.h"
-#include "engine/state/worker.h"
+#include "engine/give-way.h"
+#include "engine/job-record.h"
 #include "engine/action/idle-copy.h"
 
 #define MAX_ROUNDS 8
@@ -351,14 +352,6 @@ has_turn(qm_engine *e, GError **error)
                                 error);
 }
 
-/* The agent starts it again in the background.  An image stays valid. */
-static bool
-start_later(qm_engine *e, GError **why)
-{
-    e->late = true;
-    return true;
-}
-
 /* @migrating: the source has just written the record, and the guest is paused.
  */
 static bool
@@ -373,7 +366,8 @@ start_locked(qm_engine *e, bool migrating, GError **error)
     e->found = running;
     if (running)
         return true;
-    e->give_way = e->scheduled && !e->background ? start_later : NULL;
+    if (e->job != QM_JOB_QUEUED_START)
+        qm__job_enter(e, migrating ? QM_JOB_MIGRATE_FROM : QM_JOB_START);
     if (!qm__crash_loop_check(e, error) || !has_turn(e, error))
         return false;
     if (qm__idle_exists(qm__engine_uuid(e))) {
@@ -416,7 +410,7 @@ is_arriving(qm_engine *e)
     g_autofree char *marker = qm__marker_get(qm__engine_uuid(e));
     qm_record r;
 
-    if (!qm__worker_exists(qm__engine_uuid(e)))
+    if (!qm__job_is_recorded(qm__engine_uuid(e)))
         return false;
     return g_strcmp0(marker, "receive") == 0 ||
            (qm_vault_read_record(e->vault, &r, NULL) &&
@@ -428,7 +422,7 @@ is_arriving(qm_engine *e)
 bool
 qm__engine_start(qm_engine *e, GError **error)
 {
-    if (!qm__engine_lock(e, is_arriving(e) ? QM_WORKER_WAIT : QM_WORKER_REAP,
+    if (!qm__engine_lock(e, is_arriving(e) ? QM_BY_OTHER : QM_BY_START_OR_STOP,
                          e->t.work, error) ||
         !qm__engine_mark(e, error) || !start_locked(e, false, error))
         return false;
@@ -441,7 +435,7 @@ qm__engine_migrate_from(qm_engine *e, GError **error)
 {
     qm_owner owner;
 
-    if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error) ||
+    if (!qm__engine_lock(e, QM_BY_OTHER, e->t.work, error) ||
         !qm__engine_mark(e, error) ||
         !qm_vault_read_record(e->vault, &e->record, error) ||
         !qm__switchover_recover(e, true, error))

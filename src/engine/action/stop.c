@@ -25,6 +25,7 @@
 #include "virt/vm-states.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
+#include "engine/give-way.h"
 #include "engine/guest/health.h"
 #include "engine/definition/hotplug/disk-move.h"
 #include "postpone.h"
@@ -293,7 +294,8 @@ power_down(qm_engine *e, GError **error)
         return force_off(e, QM_KILL_FAILED, error);
     if (!is_sound(e))
         return shut_down(e, QM_KILL_FAILED, error);
-    e->give_way = e->scheduled ? qm__stop_give_way : NULL;
+    e->postpone = qm__stop_give_way;
+    qm__job_enter(e, QM_JOB_STOP);
     return e->params.stop_action == QM_STOP_SAVE &&
                    !qm__refusal_precedes_stop(e)
                ? save_or_shut_down(e, error)
@@ -389,7 +391,7 @@ stop_without_vault(qm_engine *e, const GError *why, GError **error)
 {
     qm_owner owner = qm__engine_owner(e);
 
-    e->give_way = NULL;
+    qm__job_enter(e, QM_JOB_ACTION);
     if (!qm__engine_started_here(e)) {
         /* A QEMU that quickmig did not start may be the only copy. */
         if (owner == QM_OWNER_ALIVE ||
@@ -412,7 +414,7 @@ stop_with_fallbacks(qm_engine *e, GError **error)
     e->t.storage = e->t.work;
     /* No marker of its own: that of an action that was cut off counts until
      * the stop has settled it. */
-    if (!qm__engine_lock(e, QM_WORKER_REAP, e->t.fallback, error))
+    if (!qm__engine_lock(e, QM_BY_START_OR_STOP, e->t.fallback, error))
         return false;
     qm__room_use(qm__engine_uuid(e));
     if (!stop_locked(e, &why)) {

@@ -206,7 +206,7 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
     bool healthy = qm__vm_started(note->uuid) != 0 &&
                    qm__local_failure_age(note->uuid) == 0;
 
-    if (!qm__engine_lock_vm(e, note->uuid, QM_WORKER_REAP, e->t.fallback,
+    if (!qm__engine_lock_vm(e, note->uuid, QM_BY_START_OR_STOP, e->t.fallback,
                             error) ||
         !qm__engine_need_cluster(e, error) || !end_blind(e, note, error))
         return false;

@@ -2,107 +2,60 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "data-job.h"
-#include <signal.h>
 #include <unistd.h>
 #include "engine/engine-private.h"
 #include "engine/guest/libvirt-jobs.h"
+#include "engine/job-record.h"
 #include "image-stamps.h"
 #include "virt/vm-busy.h"
 #include "domain/snapshots.h"
 #include "scratch-files.h"
 #include "snapshot-check.h"
 
-#define LOCK   "data-job.lock"
 #define MARKER "data-job"
-/* Notes with the ID of a process.  They count while it holds its lock. */
-#define YIELDS    "data-job-yields"
-#define MIGRATION "data-job-displaced"
 
 #define YIELD_TIME (10 * QM_S)
-#define EXIT_TIME  (2 * QM_S)
 #define POLL_EVERY (50 * QM_MS)
-
-/* Without the note, a migration is refused. */
-static void
-sign(const uint8_t *uuid, const char *note)
-{
-    g_autofree char *pid = g_strdup_printf("%d", (int) getpid());
-
-    (void) qm__note_write(uuid, note, pid, NULL);
-}
 
 bool
 qm__data_job_lock(const uint8_t *uuid, bool yields, qm_lock **ret,
                   GError **error)
 {
-    g_autofree char *path = qm__vm_path(uuid, LOCK);
+    g_autofree char *path = qm__slot_path(uuid, QM_SLOT_DATA);
 
     if (!qm__runtime_prepare(uuid, error) ||
         !qm__lock_take(path, "another operation on its disks",
                        qm__deadline_in(3 * QM_S), ret, error))
         return false;
-    (yields ? sign : qm__note_remove)(uuid, YIELDS);
+    /* Without a record, a migration is refused. */
+    (void) qm__job_register(
+        uuid, yields ? QM_JOB_DATA_BACKUP : QM_JOB_DATA_OTHER, NULL, NULL);
     return true;
-}
-
-static pid_t
-lock_holder(const uint8_t *uuid, const char *lock)
-{
-    g_autofree char *path = qm__vm_path(uuid, lock);
-    pid_t pid = 0;
-
-    return g_file_test(path, G_FILE_TEST_EXISTS) &&
-                   qm__lock_holder(path, &pid, NULL)
-               ? pid
-               : 0;
 }
 
 bool
 qm__data_job_is_locked(const uint8_t *uuid)
 {
-    return lock_holder(uuid, LOCK) != 0;
-}
-
-/* 0: the holder of @lock has not signed @note. */
-static pid_t
-signer(const uint8_t *uuid, const char *note, const char *lock)
-{
-    g_autofree char *text = qm__note_read(uuid, note);
-    pid_t pid = text != NULL ? lock_holder(uuid, lock) : 0;
-
-    return pid > 0 && pid == g_ascii_strtoll(text, NULL, 10) ? pid : 0;
-}
-
-bool
-qm__data_job_is_displaced(const uint8_t *uuid)
-{
-    return signer(uuid, MIGRATION, "lock") != 0;
-}
-
-static void
-await_unlock(qm_engine *e, int64_t time)
-{
-    int64_t until = MIN(qm__deadline_in(time), e->t.work);
-
-    while (qm__data_job_is_locked(qm__engine_uuid(e)) && !qm__passed(until))
-        g_usleep(POLL_EVERY);
+    return qm__slot_holder(uuid, QM_SLOT_DATA) != 0;
 }
 
 /* A backup that does not respond waits for its destination. */
-void
+bool
 qm__data_job_displace(qm_engine *e)
 {
     const uint8_t *uuid = qm__engine_uuid(e);
-    pid_t pid;
+    const qm_contender c = {.who = QM_BY_MIGRATION,
+                            .deadline =
+                                MIN(qm__deadline_in(YIELD_TIME), e->t.work)};
+    qm_job_rule done = qm__job_contend(uuid, QM_SLOT_DATA, &c);
 
-    if (signer(uuid, YIELDS, LOCK) == 0)
-        return;
+    if (done != QM_RULE_YIELD)
+        return done != QM_RULE_REFUSE;
     qm__engine_report(e, "backup", "cancelling it for the migration");
-    sign(uuid, MIGRATION);
-    await_unlock(e, YIELD_TIME);
-    pid = signer(uuid, YIELDS, LOCK);
-    if (pid != 0 && kill(pid, SIGKILL) == 0)
-        await_unlock(e, EXIT_TIME);
+    while (qm__data_job_is_locked(uuid) && !qm__passed(c.deadline))
+        g_usleep(POLL_EVERY);
+    (void) qm__job_kill(uuid, QM_SLOT_DATA); /* if it is still there */
+    return !qm__data_job_is_locked(uuid);
 }
 
 bool
@@ -119,7 +72,8 @@ qm__data_job_is_alive(const qm_engine *e)
     const qm_data_note *d = &e->sources->data;
 
     return d->job != NULL && d->job_in == e->record.generation &&
-           lock_holder(qm__engine_uuid(e), LOCK) == (pid_t) d->job_pid;
+           qm__slot_holder(qm__engine_uuid(e), QM_SLOT_DATA) ==
+               (pid_t) d->job_pid;
 }
 
 void

@@ -18,11 +18,9 @@ bool qm__data_job_is_locked(const uint8_t *uuid);
 /* For quickmigd: has one died on this node? */
 bool qm__data_job_is_orphaned(const uint8_t *uuid);
 
-/* For one that yields: must it release its lock, or not take it? */
-bool qm__data_job_is_displaced(const uint8_t *uuid);
 /* For a migration that holds the VM's lock: ends the one that yields, if any.
- */
-void qm__data_job_displace(qm_engine *e);
+ * False: one is left. */
+bool qm__data_job_displace(qm_engine *e);
 
 /* These need the VM's lock.  The first two leave writing the note to the
  * caller. */

@@ -296,8 +296,7 @@ may_leave(qm_engine *e, const GPtrArray *disks,
 bool
 qm__sources_may_move(qm_engine *e, GError **error)
 {
-    qm__data_job_displace(e);
-    if (qm__data_job_is_locked(qm__engine_uuid(e)))
+    if (!qm__data_job_displace(e))
         return qm__refuse(
             error,
             "an operation on the disks of %s is in progress: see quickmig jobs",

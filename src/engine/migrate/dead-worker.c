@@ -10,12 +10,12 @@
 #include "base/fail.h"
 #include "dead-worker.h"
 #include "engine/engine-private.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 
 static bool
 was_arriving(const uint8_t *uuid, qm_local *ret_note)
 {
-    return qm__worker_exists(uuid) && qm__local_find_vm(uuid, ret_note) &&
+    return qm__job_is_recorded(uuid) && qm__local_find_vm(uuid, ret_note) &&
            ret_note->generation == 0 && ret_note->resource != NULL;
 }
 
@@ -31,7 +31,7 @@ qm__worker_is_receiving(const uint8_t *uuid)
 static bool
 is_unlocked(const uint8_t *uuid)
 {
-    g_autofree char *path = qm__vm_path(uuid, "lock");
+    g_autofree char *path = qm__slot_path(uuid, QM_SLOT_GUEST);
     pid_t holder;
 
     return qm__lock_holder(path, &holder, NULL) && holder == 0;
@@ -74,6 +74,6 @@ qm__dead_worker_clean_up(qm_engine *e, GError **error)
         return false;
     qm__engine_done(e);
     qm__local_remove(qm_vault_get_url(e->vault));
-    qm__worker_unregister(qm__engine_uuid(e));
+    qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
     return true;
 }

@@ -17,7 +17,6 @@
 #include "base/crash.h"
 #include "base/fail.h"
 #include "base/poll-interval.h"
-#include "base/share.h"
 #include "base/urgent.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/access/file/nfs-unblock.h"
@@ -25,7 +24,7 @@
 #include "virt/vm-load.h"
 #include "hints/pace.h"
 #include "image/stream.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/give-way.h"
@@ -188,7 +187,7 @@ keep_going(void *opaque, GError **error)
     qm_engine *e = r->e;
     qm_job *job = qm__hints_job(e->hints);
 
-    qm__worker_alive(qm__engine_uuid(e));
+    qm__job_alive(qm__engine_uuid(e));
     if (r->reader != NULL) {
         job->bytes = qm__image_read_bytes(r->reader);
         if (!check_starting(r, error) || !load_before_commit(r, error))
@@ -212,7 +211,7 @@ await_record(receiver *r, qm_state state, int64_t every, int64_t at_most,
     for (;;) {
         bool begun;
 
-        qm__worker_alive(qm__engine_uuid(r->e));
+        qm__job_alive(qm__engine_uuid(r->e));
         qm__vault_set_deadline(r->e->vault, qm__engine_call(r->e, until));
         if (!check_record(r, &begun, error) ||
             !qm__hints_check(r->e->hints, error))
@@ -373,7 +372,7 @@ follow(receiver *r, qm_load *load, GError **error)
 static bool
 clear_later(qm_engine *e)
 {
-    qm__worker_give_way(qm__engine_uuid(e));
+    qm__job_expendable(qm__engine_uuid(e));
     while (!qm__engine_clear(e, e->t.end, NULL)) {
         if (qm__passed(e->t.end))
             return false;
@@ -388,7 +387,7 @@ qm__receive_drop(qm_engine *e, const GError *cause)
 {
     g_autoptr(GError) why = NULL;
 
-    qm__worker_alive(qm__engine_uuid(e)); /* and busy no more */
+    qm__job_alive(qm__engine_uuid(e)); /* and busy no more */
     if (!qm__engine_clear(e, e->t.end, &why)) {
         qm__engine_report(e, "receive", "cleanup failed: %s", why->message);
         qm__hints_phase(e->hints, QM_PHASE_FAILED, cause->message);
@@ -408,7 +407,7 @@ acquire(receiver *r, GError **error)
     qm_engine *e = r->e;
 
     qm__hints_soon(e->hints, QM_PHASE_TAKEOVER);
-    qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
+    qm__job_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (qm__vault_acquired(e->vault) ||
         qm__engine_acquire(e, right_to_receive, e->t.work, error))
         return true;
@@ -447,12 +446,6 @@ unbar(qm_engine *e)
         qm__disks_unbar(e);
 }
 
-static bool
-outage_lasts(int64_t silence)
-{
-    return silence > QM_OUTAGE_PATIENCE;
-}
-
 /* The memory is still on the source or in the vault.  A QEMU that waited here
  * for a file server would postpone the stop, and so keep the VM from running
  * elsewhere. */
@@ -463,10 +456,10 @@ load_image(receiver *r, qm_load *load, GError **error)
 
     qm__hints_job(r->e->hints)->versions =
         qm__vm_versions(r->e->vm, false, qm__engine_call(r->e, r->e->t.end));
-    qm__share_give_up_if(outage_lasts);
+    qm__job_enter(r->e, QM_JOB_RECEIVE_LOAD);
     ok = qm__receive_prepare(r->e, r->offer, error) && follow(r, load, error);
     if (ok)
-        qm__share_give_up_if(NULL);
+        qm__job_enter(r->e, QM_JOB_RECEIVE);
     return ok;
 }
 
@@ -482,7 +475,7 @@ receive_image(receiver *r, qm_load *load, GError **error)
     }
     if (!acquire(r, error))
         return false;
-    qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
+    qm__job_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (!qm__sources_keep(e, error) || !qm__engine_take_over(e, load, error))
         return false;
     (void) qm__engine_note(e, e->record.generation, NULL);
@@ -549,18 +542,18 @@ qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error)
     open_hints(e, offer);
     if (steps_aside(e, offer))
         return true;
-    if (qm__engine_lock(e, QM_WORKER_WAIT,
+    if (qm__engine_lock(e, QM_BY_OTHER,
                         MIN(e->t.work, qm__deadline_in(LOCK_AT_MOST)), &why) &&
-        qm__worker_register(qm__engine_uuid(e), NULL, NULL, &why) &&
+        qm__job_register(qm__engine_uuid(e), QM_JOB_RECEIVE, NULL, &why) &&
         receive_locked(e, offer, &why)) {
-        qm__worker_unregister(qm__engine_uuid(e));
+        qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
         qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
         g_clear_pointer(&e->lock, qm__lock_release);
         qm__engine_set_clock(e);
         return true;
     }
     if (e->lock != NULL)
-        qm__worker_unregister(qm__engine_uuid(e));
+        qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
     qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
     return qm__propagate(error, &why);
 }

@@ -6,9 +6,8 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include <unistd.h>
 #include "queue-wait.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "base/fail.h"
 #include "engine/give-way.h"
 #include "engine/engine-private.h"
@@ -17,7 +16,6 @@
 #define LOOK_FIRST (50 * QM_MS)
 #define LOOK_LAST  QM_S
 #define NEED_MAX   (86400 * QM_S)
-#define LATER      "later" /* note: the process that starts it */
 
 static int64_t
 need_of(qm_engine *e, uint64_t bytes)
@@ -56,7 +54,7 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
         if (!(move ? qm__migration_may_continue(e, error)
                    : qm__engine_may_continue(e, error)))
             return false;
-        qm__worker_alive(qm__engine_uuid(e)); /* if this is one */
+        qm__job_alive(qm__engine_uuid(e)); /* if this is one */
         g_usleep((gulong) nap);
         nap = MIN(2 * nap, LOOK_LAST);
     }
@@ -98,27 +96,4 @@ void
 qm__engine_end_turn(qm_engine *e)
 {
     g_clear_pointer(&e->turn, qm__turn_end);
-}
-
-/* --- a start that goes on by itself -------------------------------------- */
-
-bool
-qm__engine_say_later(qm_engine *e, GError **error)
-{
-    g_autofree char *text = g_strdup_printf("%d\n", (int) getpid());
-
-    e->background = true;
-    e->give_way = NULL;
-    return qm__note_write(qm__engine_uuid(e), LATER, text, error);
-}
-
-bool
-qm__engine_is_later(const qm_engine *e)
-{
-    g_autofree char *path = qm__vm_path(qm__engine_uuid(e), "lock");
-    g_autofree char *text = qm__note_read(qm__engine_uuid(e), LATER);
-    pid_t holder;
-
-    return text != NULL && qm__lock_holder(path, &holder, NULL) && holder > 0 &&
-           g_ascii_strtoll(text, NULL, 10) == holder;
 }

@@ -16,10 +16,4 @@ bool qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline,
 /* The copy is over: somebody else's turn. */
 void qm__engine_end_turn(qm_engine *e);
 
-/* A start whose turn comes too late for Pacemaker's timeout goes on in a
- * process of its own, which has the VM's lock and says so: to a monitor the VM
- * is there. */
-bool qm__engine_say_later(qm_engine *e, GError **error);
-bool qm__engine_is_later(const qm_engine *e);
-
 #endif

@@ -20,7 +20,7 @@
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
 #include "transport.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 
 #define TARGET_FIRST QM_S        /* how long a target that is taking over has */
 #define LOAD_AT_MOST (10 * QM_S) /* for its QEMU to read the last bytes */
@@ -43,7 +43,7 @@ qm__engine_resume_when_unlocked(qm_engine *e, GError **error)
             return qm__propagate(error, &why);
         g_clear_error(&why);
         if (e->precopy)
-            qm__worker_alive(qm__engine_uuid(e));
+            qm__job_alive(qm__engine_uuid(e));
         g_usleep(UNLOCK_EVERY);
     }
     return true;

@@ -8,14 +8,13 @@
 #include "config.h"
 #include <inttypes.h>
 #include "base/daemon.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "speed-limit.h"
 #include "virt/vm-load.h"
 #include "engine/state/queue.h"
 
 #define UPDATE_EVERY (200 * QM_MS)
 #define MEASURE_MAX  (UINT64_C(64) << 30) /* more takes the kernel too long */
-#define NOTE         "limit-until"
 
 static uint64_t
 configured(const qm_engine *e)
@@ -59,25 +58,15 @@ qm__speed_limit_begin(qm_engine *e, int64_t until)
 void
 qm__speed_limit_update(qm_engine *e)
 {
-    const uint8_t *uuid = qm__engine_uuid(e);
-    g_autofree char *note = NULL;
+    int64_t deadline;
 
     if (e->limit.until == 0 || !qm__passed(e->limit.next))
         return;
     e->limit.next = qm__deadline_in(UPDATE_EVERY);
-    if (e->precopy && qm__worker_asked(uuid))
-        note = qm__note_read(uuid, NOTE);
-    if (note != NULL)
-        e->limit.until =
-            CLAMP(g_ascii_strtoll(note, NULL, 10), 1, e->limit.until);
+    /* Then it has only the time of migrate_to. */
+    if (e->precopy &&
+        qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, &deadline) &&
+        deadline > 0)
+        e->limit.until = MIN(deadline, e->limit.until);
     qm__live_limit(e->live, current(e));
-}
-
-void
-qm__speed_limit_shorten(const qm_engine *e)
-{
-    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", e->t.storage);
-
-    if (qm__worker_exists(qm__engine_uuid(e))) /* else its own time counts */
-        (void) qm__note_write(qm__engine_uuid(e), NOTE, text, NULL);
 }

@@ -13,7 +13,5 @@
 uint64_t qm__speed_limit_begin(qm_engine *e, int64_t until);
 /* Passes changes on to e->live. */
 void qm__speed_limit_update(qm_engine *e);
-/* Before migrate_to lets a pre-copy finish, which then has only its time. */
-void qm__speed_limit_shorten(const qm_engine *e);
 
 #endif

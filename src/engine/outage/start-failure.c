@@ -195,18 +195,10 @@ record(qm_engine *e, qm_storage_wait wait)
                           why->message);
 }
 
-/* While the start waits to open its vault. */
-static bool
-will_be_retried(qm_engine *e, GError **why)
-{
-    return qm__daemon_runs();
-}
-
 /* Only a file system that hangs makes a start miss its deadlines. */
 void
 qm__engine_start_begins(qm_engine *e)
 {
-    e->give_way = will_be_retried;
     record(e, (qm_storage_wait){.failed_at = e->began + e->t.action});
 }
 

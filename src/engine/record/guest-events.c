@@ -92,7 +92,7 @@ qm__engine_record_end(qm_engine *e, const qm_record *before,
         return;
     }
     /* A start in the background finds the record of its first attempt. */
-    if (boot ? e->background : was_wanted(e))
+    if (boot ? e->job == QM_JOB_QUEUED_START : was_wanted(e))
         return;
     qm__crash_loop_count(e, before);
     (void) qm__ev_post(QM_EV_VM_CRASHED, e->resource, self->name,

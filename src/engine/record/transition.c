@@ -15,7 +15,7 @@
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "image/stream.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "vault/long-cause.h"
 #include "engine/record/guest-events.h"
 

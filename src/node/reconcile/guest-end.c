@@ -26,6 +26,7 @@
 #include "pacemaker/placement.h"
 #include "virt/remote-disks.h"
 #include "virt/vm-room.h"
+#include "engine/job-record.h"
 
 #define LOOK_AFTER   (300 * QM_MS) /* for an action that has just ended it */
 #define MONITOR_ENDS (2 * QM_S)
@@ -92,7 +93,7 @@ is_still_noted(const uint8_t *uuid, uint64_t generation)
 static void
 report_if_lost(const char *self, qm_ending ending, const qm_local *note)
 {
-    g_autofree char *path = qm__vm_path(note->uuid, "lock");
+    g_autofree char *path = qm__slot_path(note->uuid, QM_SLOT_GUEST);
     g_autofree char *handover = qm__vm_path(note->uuid, QM_HANDOVER_LOCK);
     int64_t until =
         ending == QM_END_BY_GUEST ? qm__deadline_in(MONITOR_ENDS) : 0;
@@ -131,7 +132,7 @@ report_if_lost(const char *self, qm_ending ending, const qm_local *note)
 static void
 forget(const qm_local *note)
 {
-    g_autofree char *path = qm__vm_path(note->uuid, "lock");
+    g_autofree char *path = qm__slot_path(note->uuid, QM_SLOT_GUEST);
     g_autoptr(qm_lock) lock = NULL;
     g_autofree char *url = NULL;
 

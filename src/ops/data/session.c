@@ -88,7 +88,8 @@ look(qm_session *s, GError **error)
 static bool
 may_continue(qm_session *s, GError **error)
 {
-    s->displaced |= s->yields && qm__data_job_is_displaced(s->local.info.uuid);
+    s->displaced |=
+        s->yields && qm__job_is_asked(s->local.info.uuid, QM_SLOT_DATA, NULL);
     if (!s->displaced)
         return true;
     g_clear_pointer(&s->lock, qm__lock_release);
@@ -107,7 +108,7 @@ lock_vm(qm_session *s, GError **error)
         g_autoptr(GError) why = NULL;
         int64_t until = s->yields ? qm__deadline_in(QM_S) : deadline;
 
-        if (qm__engine_lock(s->local.engine, QM_WORKER_WAIT, until, &why))
+        if (qm__engine_lock(s->local.engine, QM_BY_OTHER, until, &why))
             return true;
         if (why->code != QM_ERROR_BUSY || qm__passed(deadline))
             return qm__propagate(error, &why);

@@ -74,8 +74,7 @@ read_running(qm_local_vm *node, char **ret_old, char **ret_new, GError **error)
     if (!qm__local_vm_engine(node, "edit", error))
         return false;
     e = node->engine;
-    ok = qm__engine_lock(e, QM_WORKER_WAIT, qm__engine_timeouts(e)->work,
-                         error) &&
+    ok = qm__engine_lock(e, QM_BY_OTHER, qm__engine_timeouts(e)->work, error) &&
          qm__engine_read_record(e, error) &&
          qm__xml_may_change(qm__engine_record(e), &node->self, error) &&
          qm__sources_adopt(e, error) &&

@@ -23,6 +23,7 @@
 #include "vault/vault-storage.h"
 #include "vault/vault-backend.h"
 #include "ops/lookup/unmounted.h"
+#include "engine/job-record.h"
 
 #define SECRET_MAX 4096 /* bytes of a secret's file */
 
@@ -362,7 +363,7 @@ bool
 qm__lock_vm(const qm_op_context *ctx, const uint8_t *uuid, qm_lock **ret,
             GError **error)
 {
-    g_autofree char *path = qm__vm_path(uuid, "lock");
+    g_autofree char *path = qm__slot_path(uuid, QM_SLOT_GUEST);
 
     return qm__runtime_prepare(uuid, error) &&
            qm__lock_take(path, "quickmig", qm__op_deadline(ctx), ret, error);

@@ -27,8 +27,7 @@ qm__hold_here(const qm_op_context *ctx, const qm_vm_ref *ref, bool claim,
     g_auto(qm_local_vm) j = {.ctx = ctx, .target = qm__vm_ref_copy(ref)};
 
     if (!qm__local_vm_engine(&j, "define", error) ||
-        !qm__engine_lock(j.engine, QM_WORKER_WAIT, qm__op_deadline(ctx),
-                         error) ||
+        !qm__engine_lock(j.engine, QM_BY_OTHER, qm__op_deadline(ctx), error) ||
         !qm__engine_read_record(j.engine, error))
         return false;
     if (qm__idle_exists(qm__engine_uuid(j.engine)))

@@ -87,7 +87,7 @@ sync_running(qm_local_vm *j, GError **error)
     if (!qm__local_vm_engine(j, "edit", error))
         return false;
     e = j->engine;
-    if (!qm__engine_lock(e, QM_WORKER_WAIT, qm__op_deadline(j->ctx), error) ||
+    if (!qm__engine_lock(e, QM_BY_OTHER, qm__op_deadline(j->ctx), error) ||
         !qm__engine_read_record(e, error))
         return false;
     return qm__engine_record(e)->state != QM_STATE_RUNNING ||

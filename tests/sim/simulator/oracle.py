@@ -14,8 +14,10 @@ def restores_later(node, name):
     """Does the process of a start in the background hold the VM's lock?"""
     vm = node.directory / "run/quickmig/vm" / str(
         uuid.uuid5(uuid.NAMESPACE_DNS, name))
-    return (vm / "later").exists() and (
-        (vm / "later").read_text().strip() in (vm / "lock").read_text())
+    record = (vm / "worker").read_text() if (vm / "worker").exists() else ""
+    queued = ":start " in record or (vm / "later").exists()   # up to 0.4.0
+    return queued and record != "" and (
+        f"pid {record.split()[0]}\n" in (vm / "lock").read_text())
 
 
 def check_action(world, node, action, code, ran_in):

@@ -12,6 +12,7 @@
 #include "virt/vm.h"
 #include "reserved.h"
 #include "storage/scsi/attached.h"
+#include "engine/job-record.h"
 
 #define NOTE "reserved"
 #define LOOK QM_S /* at one disk, at most */
@@ -120,7 +121,7 @@ qm__reserved_hold(const uint8_t *uuid, int64_t deadline, GError **error)
 bool
 qm__reserved_end_stale(const uint8_t *uuid, int64_t deadline, GError **error)
 {
-    g_autofree char *path = qm__vm_path(uuid, "lock");
+    g_autofree char *path = qm__slot_path(uuid, QM_SLOT_GUEST);
     g_autoptr(qm_lock) lock = NULL;
 
     if (!qm__lock_take(path, "a check of its disks", 0, &lock, error))

@@ -38,7 +38,7 @@
 bool
 qm__disk_change_begin(qm_engine *e, GError **error)
 {
-    if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error) ||
+    if (!qm__engine_lock(e, QM_BY_OTHER, e->t.work, error) ||
         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error) ||
         !qm__engine_need_xml(e, error))
         return false;

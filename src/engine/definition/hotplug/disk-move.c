@@ -186,7 +186,7 @@ qm__disk_move_end(qm_engine *e, bool complete, bool *ret_moved, GError **error)
     g_autoptr(GError) why = NULL;
 
     *ret_moved = false;
-    if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error))
+    if (!qm__engine_lock(e, QM_BY_OTHER, e->t.work, error))
         return false;
     j = qm__disk_journal_read(qm__engine_uuid(e));
     if (j == NULL)

@@ -12,6 +12,7 @@
 #include "virt/disk-host.h"
 #include "rbd-note.h"
 #include "base/key-file.h"
+#include "engine/job-record.h"
 
 #define NOTE      "rbd"
 #define UNWATCHED (15 * QM_S) /* monitors run every 10 s by default */
@@ -90,7 +91,8 @@ bool
 qm__rbd_end_stale(const qm_local *vm, int64_t deadline, char **ret_owner,
                   GError **error)
 {
-    g_autofree char *path = qm__vm_path(vm->uuid, "lock"), *address = NULL;
+    g_autofree char *path = qm__slot_path(vm->uuid, QM_SLOT_GUEST),
+                    *address = NULL;
     g_autoptr(qm_lock) lock = NULL;
     qm_record record = {0};
     g_auto(qm_local) now = {0};

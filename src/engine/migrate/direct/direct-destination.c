@@ -15,7 +15,7 @@
 #include "virt/virt-migrate.h"
 #include "engine/guest/permit.h"
 #include "engine/migrate/transport.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 
 #define LOOK_EVERY    (100 * QM_MS)
 #define COMMIT_EVERY  500 /* µs, once the guest has arrived */
@@ -75,7 +75,7 @@ look(const arrival *a, GError **error)
     bool member;
 
     qm__vault_set_deadline(e->vault, qm__engine_call(e, e->t.end));
-    qm__worker_busy(qm__engine_uuid(e), e->t.call);
+    qm__job_busy(qm__engine_uuid(e), e->t.call);
     if (qm__passed(e->t.end))
         return because(UNKNOWN, "timed out waiting for the source", error);
     if (!qm_vault_read_record(e->vault, &e->record, NULL))
@@ -148,7 +148,7 @@ take_over(const arrival *a, GError **error)
     qm_switchover_guest guest;
 
     qm__hints_soon(e->hints, QM_PHASE_TAKEOVER);
-    qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
+    qm__job_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (!qm__engine_mark(e, error) ||
         !qm__switchover_see_guest(e, &guest, error))
         return false;

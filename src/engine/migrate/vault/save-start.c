@@ -25,7 +25,7 @@
 #include "image/stream-head.h"
 #include "save-start.h"
 #include "engine/migrate/transport.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 
 #define BREAK_MS     1000 /* until QEMU notices a broken stream */
 #define POLL_MS      50
@@ -242,7 +242,7 @@ await_pacemaker(qm_save *s, GError **error)
     if (!s->e->precopy || (s->job != NULL && !qm__save_is_small(s)))
         return true;
     qm__hints_phase(s->e->hints, QM_PHASE_WAIT, NULL);
-    while (!qm__worker_asked(qm__engine_uuid(s->e)))
+    while (!qm__job_is_asked(qm__engine_uuid(s->e), QM_SLOT_GUEST, NULL))
         if (!wait_a_moment(s, error))
             return false;
     return true;
@@ -283,7 +283,7 @@ qm__save_await_load(qm_save *s, GError **error)
             return qm__transport_not_ready(e, "it has not loaded the state",
                                            error);
         if (e->precopy)
-            qm__worker_busy(qm__engine_uuid(e), 2 * LOAD_AT_MOST);
+            qm__job_busy(qm__engine_uuid(e), 2 * LOAD_AT_MOST);
         (void) poll(&p, 1, POLL_MS);
     }
     g_prefix_error(error,

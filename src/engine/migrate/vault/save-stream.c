@@ -17,7 +17,7 @@
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "hints/pace.h"
-#include "engine/state/worker.h"
+#include "engine/job-record.h"
 #include "base/urgent.h"
 #include "image/image-crew.h"
 #include "image/stream.h"
@@ -269,7 +269,7 @@ keep_going(void *opaque, GError **error)
     if (decision != NULL)
         qm__engine_report(w->e, "compress", "%s", decision);
     if (w->e->precopy)
-        qm__worker_alive(qm__engine_uuid(w->e));
+        qm__job_alive(qm__engine_uuid(w->e));
     if (w->waiting == 0 && job != NULL && job->phase == QM_PHASE_WAIT)
         w->waiting = qm__now();
     if (w->waiting != 0 && !w->asked && qm__now() - w->waiting > WAIT_AT_MOST)
@@ -302,10 +302,10 @@ is_waiting(watch *w)
 
     if (!w->e->precopy || w->asked)
         return false;
-    w->asked = qm__worker_asked(qm__engine_uuid(w->e));
+    w->asked = qm__job_is_asked(qm__engine_uuid(w->e), QM_SLOT_GUEST, NULL);
     if (w->asked) {
         QM_CRASH_POINT("precopy-asked");
-        qm__precopy_is_awaited(w->e);
+        qm__job_enter(w->e, QM_JOB_PRECOPY_AWAITED);
     }
     if (w->asked || w->waiting != 0)
         return !w->asked;
@@ -475,7 +475,7 @@ await_asking(watch *w, GError **error)
         return true;
     if (w->waiting == 0)
         qm__hints_phase(w->e->hints, QM_PHASE_WAIT, NULL);
-    while (!qm__worker_asked(qm__engine_uuid(w->e))) {
+    while (!qm__job_is_asked(qm__engine_uuid(w->e), QM_SLOT_GUEST, NULL)) {
         if (qm__passed(until))
             return qm__fail(
                 error, QM_ERROR_CANCELLED,
@@ -498,7 +498,7 @@ run_stream(qm_engine *e, watch *w, GError **error)
     if (e->live != NULL)
         qm__live_ended(e->live);
     if (e->precopy)
-        qm__worker_busy(qm__engine_uuid(e), END_AT_MOST);
+        qm__job_busy(qm__engine_uuid(e), END_AT_MOST);
     if (!await_asking(w, error) || !finish_image(w->save, error))
         return false;
     note_pause(e, ended);

@@ -1,0 +1,11 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# quick
+#
+# The architecture page shows the job table as the code has it.
+set -eu -o pipefail
+: "${QM_SRC:?the source directory}" "${QM_BUILD:?the build directory}"
+
+sed -n '/^| running job /,/^$/p' "$QM_SRC/doc/internals/architecture.md" | sed '1,2d; /^$/d' |
+    diff -u - <("$QM_BUILD/tests/unit/job-table-doc")
