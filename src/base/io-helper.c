@@ -5,9 +5,9 @@
  * daemon has read cannot be killed, and even close() sends one.  Such a thread
  * keeps its process from exiting, with all its pipes and locks.
  *
- * Invariant: a helper has none of its parent's descriptors, and exits only
- * between two calls.  So its file locks outlast its writes, even if the parent
- * or its process group is killed.
+ * Invariant: a helper has none of its client's descriptors, and closes its own
+ * only between two calls.  So its file locks outlast its writes, even if the
+ * client or its process group is killed.
  */
 #include "config.h"
 #include <errno.h>
@@ -23,20 +23,25 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <glib.h>
+#include "fd.h"
 #include "io-helper.h"
+#include "io-spares.h"
+#include "timeouts.h"
 #include "title.h"
 #include "urgent.h"
 
 #define NAME     "quickmig-io"
 #define IDLE_MAX 8
+/* It then takes no further client: it keeps its parent's memory alive. */
+#define LIFETIME (60 * QM_S)
 
 struct qm_io_helper {
-    pid_t pid, parent;
+    pid_t pid, client;
     uid_t user; /* file_user() when it was started */
     int socket;
     void *data;       /* shared with it */
     unsigned pending; /* calls without a reply */
-    bool urgent, dead;
+    bool is_child, urgent, dead;
 };
 
 typedef struct {
@@ -63,12 +68,25 @@ close_between(int first, int last)
         (void) close(fd); /* most are not open */
 }
 
-/* Like fork(), but the child keeps only two descriptors.  Without an exit
+static void
+close_all_but(const int *keep, size_t count)
+{
+    for (int kept = -1; kept < INT_MAX;) {
+        int next = INT_MAX;
+
+        for (size_t i = 0; i < count; i++)
+            if (keep[i] > kept)
+                next = MIN(next, keep[i]);
+        close_between(kept + 1, next - 1);
+        kept = next;
+    }
+}
+
+/* Like fork(), but the child keeps only these descriptors.  Without an exit
  * signal, the program's own wait() and SIGCHLD handler never see it. */
 static pid_t
-start_child(int keep, int keep_too)
+start_child(const int *keep, size_t count)
 {
-    int low = MIN(keep, keep_too), high = MAX(keep, keep_too);
     size_t title = qm__title_size();
     sigset_t all, old;
     pid_t pid;
@@ -80,30 +98,42 @@ start_child(int keep, int keep_too)
         (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
         return pid;
     }
-    close_between(0, low - 1);
-    close_between(low + 1, high - 1);
-    close_between(high + 1, INT_MAX);
+    close_all_but(keep, count);
     (void) setsid();
     /* Whoever kills the parent by its name must not hit the helper. */
     qm__title_set(title, NAME, NAME, "");
     return 0;
 }
 
-/* @parent: a pidfd, because the parent's other children may have its socket. */
-static _Noreturn void
-serve(int socket, int parent, void *data)
+/* The pidfd is needed because the client's children may have its socket. */
+static void
+serve_client(const qm_io_link *link)
 {
-    struct pollfd p[2] = {{.fd = socket, .events = POLLIN},
-                          {.fd = parent, .events = POLLIN}};
+    struct pollfd p[2] = {{.fd = link->socket, .events = POLLIN},
+                          {.fd = link->client, .events = POLLIN}};
     qm_io_call call;
     reply r;
 
     while (TEMP_FAILURE_RETRY(poll(p, 2, -1)) > 0 && p[1].revents == 0 &&
-           read(socket, &call, sizeof call) == sizeof call) {
-        r.result = call.run(&call, data);
+           read(link->socket, &call, sizeof call) == sizeof call) {
+        r.result = call.run(&call, link->data);
         r.code = errno;
-        (void) send(socket, &r, sizeof r, MSG_NOSIGNAL); /* else read fails */
+        (void) send(link->socket, &r, sizeof r,
+                    MSG_NOSIGNAL); /* else read fails */
     }
+}
+
+static _Noreturn void
+serve(qm_io_link link, int spares)
+{
+    int64_t until = g_get_monotonic_time() + LIFETIME;
+
+    do {
+        serve_client(&link);
+        close_all_but(&spares, 1);
+        (void) munmap(link.data, QM_IO_DATA_MAX);
+        qm__urgent_leave();
+    } while (spares >= 0 && qm__io_spare_offer(spares, until, &link));
     _exit(0);
 }
 
@@ -153,9 +183,9 @@ reap(pid_t pid)
 static void
 dismiss(qm_io_helper *h)
 {
-    if (h->parent == getpid()) {
+    if (h->client == getpid()) {
         (void) shutdown(h->socket, SHUT_RDWR);
-        reap(h->pid);
+        reap(h->is_child ? h->pid : 0);
     }
     (void) close(h->socket);
     if (h->data != MAP_FAILED)
@@ -163,41 +193,60 @@ dismiss(qm_io_helper *h)
     g_free(h);
 }
 
-static qm_io_helper *
-start_helper(void)
+/* False: see errno. */
+static bool
+fork_helper(qm_io_helper *h)
 {
-    qm_io_helper *h;
-    int ends[2], parent, code;
+    int ends[2], spares = qm__io_spares_fd();
+    g_auto(qm_fd) self = (int) syscall(SYS_pidfd_open, h->client, 0);
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return NULL;
-    h = g_new0(qm_io_helper, 1);
+        return false;
     h->socket = ends[0];
-    h->parent = getpid();
-    h->user = file_user();
-    parent = (int) syscall(SYS_pidfd_open, h->parent, 0);
     h->data = mmap(NULL, QM_IO_DATA_MAX, PROT_READ | PROT_WRITE,
                    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    h->pid = h->data != MAP_FAILED ? start_child(ends[1], parent) : -1;
+    h->pid = h->data != MAP_FAILED
+                 ? start_child((int[]){ends[1], self, spares}, 3)
+                 : -1;
     if (h->pid == 0)
-        serve(ends[1], parent, h->data);
+        serve((qm_io_link){ends[1], self, h->data}, spares);
+    qm__fd_close(ends[1]);
+    h->is_child = h->pid > 0;
+    return h->is_child;
+}
+
+static qm_io_helper *
+new_helper(void)
+{
+    qm_io_helper *h = g_new(qm_io_helper, 1);
+    int code;
+
+    *h = (qm_io_helper){.client = getpid(),
+                        .user = file_user(),
+                        .socket = -1,
+                        .data = MAP_FAILED};
+    if (qm__io_spare_take(&h->pid, &h->socket, &h->data) || fork_helper(h))
+        return h;
     code = errno;
-    (void) close(ends[1]);
-    if (parent >= 0)
-        (void) close(parent);
-    if (h->pid < 0)
-        g_clear_pointer(&h, dismiss);
+    dismiss(h);
     errno = code;
-    return h;
+    return NULL;
+}
+
+/* While it does, its process ID is valid. */
+static bool
+serves_us(const qm_io_helper *h)
+{
+    struct pollfd hangup = {.fd = h->socket};
+
+    return h->client == getpid() && poll(&hangup, 1, 0) == 0;
 }
 
 static bool
 is_usable(const qm_io_helper *h)
 {
-    struct pollfd hangup = {.fd = h->socket};
-
-    return !h->dead && h->pending == 0 && h->parent == getpid() &&
-           h->user == file_user() && poll(&hangup, 1, 0) == 0;
+    return !h->dead && h->pending == 0 && h->user == file_user() &&
+           serves_us(h);
 }
 
 qm_io_helper *
@@ -214,7 +263,7 @@ qm__io_helper_get(void)
         h = g_queue_pop_head(&pool.idle);
         unlock_pool();
         if (h == NULL)
-            return start_helper();
+            return new_helper();
         if (is_usable(h))
             return h;
         dismiss(h);
@@ -229,8 +278,8 @@ qm__io_helper_put(qm_io_helper *h, bool may_kill)
         g_queue_push_head(&pool.idle, h);
         h = pool.idle.length > IDLE_MAX ? g_queue_pop_tail(&pool.idle) : NULL;
         unlock_pool();
-    } else if (may_kill && h->parent == getpid()) {
-        (void) kill(h->pid, SIGKILL); /* not reaped yet, so it is ours */
+    } else if (may_kill && serves_us(h)) {
+        (void) kill(h->pid, SIGKILL);
     }
     g_clear_pointer(&h, dismiss);
 }
@@ -253,7 +302,7 @@ bool
 qm__io_helper_submit(qm_io_helper *h, const qm_io_call *call)
 {
     qm__urgent_extend(h->pid, &h->urgent);
-    h->dead = h->dead || h->parent != getpid() ||
+    h->dead = h->dead || h->client != getpid() ||
               send(h->socket, call, sizeof *call,
                    MSG_NOSIGNAL | MSG_DONTWAIT) != sizeof *call;
     if (h->dead)
@@ -281,7 +330,7 @@ qm__io_helper_wait(qm_io_helper *h, int timeout_ms, int64_t *ret_result)
 void
 qm__io_detach(const qm_io_call *call, void *data)
 {
-    pid_t pid = start_child(call->fd, call->fd);
+    pid_t pid = start_child(&call->fd, 1);
 
     if (pid == 0)
         _exit(call->run(call, data) < 0);

@@ -17,6 +17,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/each.h \
 	src/base/error.c \
 	src/base/fail.h \
+	src/base/fd-message.h \
 	src/base/fd.h \
 	src/base/file-system.c \
 	src/base/file-system.h \
@@ -26,6 +27,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/harden.h \
 	src/base/io-helper.c \
 	src/base/io-helper.h \
+	src/base/io-spares.c \
+	src/base/io-spares.h \
 	src/base/key-file.c \
 	src/base/key-file.h \
 	src/base/daemon.c \

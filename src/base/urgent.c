@@ -62,6 +62,12 @@ qm__urgent_join(void)
 }
 
 void
+qm__urgent_leave(void)
+{
+    go_as_usual(0);
+}
+
+void
 qm__urgent_extend(pid_t helper, bool *is_urgent)
 {
     bool now = g_atomic_int_get(&urgent) != 0;

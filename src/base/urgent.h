@@ -20,5 +20,7 @@ void qm__urgent_end(void);
 void qm__urgent_join(void);
 /* The same for a helper process.  @is_urgent: its state, which is updated. */
 void qm__urgent_extend(pid_t helper, bool *is_urgent);
+/* In a helper whose client has gone. */
+void qm__urgent_leave(void);
 
 #endif

@@ -3,7 +3,8 @@
 /*
  * The launcher has all libraries loaded, so an action of the agent or a role of
  * quickmigd costs a fork instead of the start of a program.  It has one thread,
- * and holds no lock or connection that a child could inherit.
+ * and holds no lock or connection that a child could inherit.  Its children
+ * share their I/O helpers.
  *
  * Invariant: a child talks only to its requester.  So it does not matter if the
  * launcher or quickmigd ends or hangs meanwhile.
@@ -18,6 +19,7 @@
 #include <libvirt/libvirt.h>
 #include "base/fail.h"
 #include "base/fd.h"
+#include "base/io-spares.h"
 #include "base/log.h"
 #include "base/runtime.h"
 #include "base/title.h"
@@ -150,6 +152,7 @@ qm__launcher_main(void)
         return EXIT_FAILURE;
     }
     (void) virInitialize(); /* every child would have to do that first */
+    qm__io_spares_open();
     while (p[0].revents == 0) {
         if (poll(p, 2, -1) > 0 && p[1].revents != 0)
             accept_request(p[1].fd, title);

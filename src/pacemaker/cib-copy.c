@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include "base/fd-message.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -68,29 +69,6 @@ send_request(qm_fd connection, const char *const *request)
            send(connection, text, strlen(text), MSG_NOSIGNAL) > 0;
 }
 
-/* -1: there is none. */
-static qm_fd
-receive_file(qm_fd connection)
-{
-    qm_fd file = -1;
-    union {
-        struct cmsghdr header;
-        char space[CMSG_SPACE(sizeof file)];
-    } control = {.space = {0}};
-    char byte;
-    struct iovec iov = {&byte, 1};
-    struct msghdr message = {.msg_iov = &iov,
-                             .msg_iovlen = 1,
-                             .msg_control = &control,
-                             .msg_controllen = sizeof control};
-
-    if (recvmsg(connection, &message, MSG_CMSG_CLOEXEC) == 1 &&
-        control.header.cmsg_type == SCM_RIGHTS &&
-        control.header.cmsg_len == CMSG_LEN(sizeof file))
-        memcpy(&file, CMSG_DATA(&control.header), sizeof file);
-    return file;
-}
-
 /* Other callers share its offset. */
 static bool
 read_file(qm_fd file, char **ret)
@@ -115,6 +93,7 @@ qm__cib_copy_ask(const char *const *request, int64_t deadline, char **ret_out)
     g_auto(qm_fd) connection = -1, file = -1;
     struct pollfd p = {.events = POLLIN};
     int ready;
+    char byte;
 
     if (!is_served(request) || !qm__passed(avoid_until))
         return false;
@@ -125,6 +104,6 @@ qm__cib_copy_ask(const char *const *request, int64_t deadline, char **ret_out)
     ready = poll(&p, 1, (int) (patience / QM_MS));
     if (ready == 0 && patience == PATIENCE)
         avoid_until = qm__deadline_in(AVOID);
-    file = ready > 0 ? receive_file(connection) : -1;
-    return file >= 0 && read_file(file, ret_out);
+    return qm__fds_receive(connection, &byte, 1, &file, 1) &&
+           read_file(file, ret_out);
 }

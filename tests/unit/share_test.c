@@ -6,9 +6,12 @@
 #include "config.h"
 #include <errno.h>
 #include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "unit.h"
+#include "base/io-spares.h"
 #include "base/share.h"
 #include "base/timeouts.h"
 #include "ops/diagnose/cluster-status.h"
@@ -108,6 +111,87 @@ session_continues_after_late_call(void **state)
     close(reader);
 }
 
+static int64_t
+run_getpid(const qm_io_call *call, void *data)
+{
+    return getpid();
+}
+
+/* Starts a process that locks the file and exits, with or without a call that
+ * hangs.  Returns its helper. */
+static pid_t
+helper_of_process(int nice, bool hangs)
+{
+    int result[2], fd, status;
+    pid_t helper = 0;
+
+    assert_int_equal(pipe(result), 0);
+    if (fork() == 0) {
+        qm_share *s = qm__share_new_for_disk(fifo, INT64_MAX);
+
+        setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + nice);
+        helper = (pid_t) qm__share_call(s, &(qm_io_call){.run = run_getpid},
+                                        NULL, NULL);
+        qm__share_free(s);
+        if (hangs)
+            hang_with_lock(&fd);
+        _exit(write(result[1], &helper, sizeof helper) != sizeof helper);
+    }
+    close(result[1]);
+    assert_int_equal(read(result[0], &helper, sizeof helper), sizeof helper);
+    close(result[0]);
+    assert_true(wait(&status) > 0 && status == 0 && helper > 0);
+    return helper;
+}
+
+static int
+queued_bytes(void)
+{
+    int queued;
+
+    assert_int_equal(ioctl(qm__io_spares_fd(), TIOCOUTQ, &queued), 0);
+    return queued;
+}
+
+static void
+await_spare(void)
+{
+    int64_t deadline = qm__deadline_in(30 * QM_S);
+
+    while (queued_bytes() == 0)
+        assert_true(qm__poll_again(QM_MS, deadline));
+}
+
+/* It is the last test: the earlier ones run without spares. */
+static void
+processes_share_helpers(void **state)
+{
+    pid_t first, second;
+
+    qm__io_spares_open();
+    first = helper_of_process(0, false);
+    await_spare();
+    assert_int_equal(helper_of_process(0, true), first);
+
+    /* It is no spare while its call hangs, and then has no lock any more. */
+    assert_false(is_unlocked_within(200 * QM_MS));
+    assert_int_equal(queued_bytes(), 0);
+    expect_lock_until_call_ends();
+    await_spare();
+    assert_int_not_equal(helper_of_process(1, false), first);
+    assert_int_equal(helper_of_process(0, false), first);
+
+    await_spare();
+    kill(first, SIGSTOP);
+    second = helper_of_process(0, false);
+    assert_int_not_equal(second, first);
+    kill(first, SIGKILL);
+
+    await_spare();
+    kill(second, SIGKILL);
+    assert_int_not_equal(helper_of_process(0, false), second);
+}
+
 static void
 mounts_are_found(void **state)
 {
@@ -185,6 +269,7 @@ main(void)
         cmocka_unit_test(mounts_are_found),
         cmocka_unit_test(stalls_are_reported),
         cmocka_unit_test(pause_ends_with_its_generation),
+        cmocka_unit_test(processes_share_helpers),
     };
     g_autofree char *dir = g_dir_make_tmp("share-XXXXXX", NULL);
     int failed;

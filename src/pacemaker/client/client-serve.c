@@ -25,6 +25,7 @@
 #include <libxml/xpath.h>
 #include <crm/crm.h>
 #include <crm/cib.h>
+#include "base/fd-message.h"
 #include "client.h"
 
 #define BACKLOG     64
@@ -221,23 +222,10 @@ print(const char *whole, const char *childless)
 static void
 reply(int connection, int file)
 {
-    union {
-        struct cmsghdr header;
-        char space[CMSG_SPACE(sizeof file)];
-    } control = {.space = {0}};
     char byte = copy.patched; /* tests check that */
-    struct iovec iov = {&byte, 1};
-    struct msghdr message = {.msg_iov = &iov,
-                             .msg_iovlen = 1,
-                             .msg_control = &control,
-                             .msg_controllen = sizeof control};
 
-    control.header.cmsg_level = SOL_SOCKET;
-    control.header.cmsg_type = SCM_RIGHTS;
-    control.header.cmsg_len = CMSG_LEN(sizeof file);
-    memcpy(CMSG_DATA(&control.header), &file, sizeof file);
     if (file >= 0) /* if this fails, the caller has given up */
-        (void) sendmsg(connection, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+        (void) qm__fds_send(connection, &byte, 1, &file, 1);
 }
 
 /* The fencer may hang.  The child does not use its parent's connections. */
