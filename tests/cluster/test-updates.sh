@@ -17,10 +17,12 @@ has() { # PATTERN
     grep -E "$1" "$OUT" || die "no '$1' in: $(<"$OUT")"
 }
 
-# Prints "SEVERITY NODE: TEXT" for each finding of the migration test.
-diagnose() { # NODE
+# Prints "SEVERITY NODE: TEXT" for the result of one node's migration test.  What another node has
+# published is as old as its last survey.
+diagnose() { # NODE [OTHER_NODE]
     { on "$1" quickmig doctor --json || true; } |
-        jq -r '.findings[] | select(.check == "migration-test") |
+        jq -r --arg node "${2:-$1}" '.findings[] |
+            select(.check == "migration-test" and .subject == $node) |
             "\(.severity) \(.subject): \(.text)"' >"$OUT" || die "doctor has failed"
 }
 
@@ -164,13 +166,13 @@ exact_patches() {
     is_healthy "$FROM"
 }
 
-reports() { # NODE PATTERN
-    diagnose "$1"
-    grep -E "$2" "$OUT"
+reports() { # NODE OTHER_NODE PATTERN
+    diagnose "$1" "$2"
+    grep -E "$3" "$OUT"
 }
 
-is_quiet() { # NODE
-    diagnose "$1"
+is_quiet() { # NODE OTHER_NODE
+    diagnose "$1" "$2"
     [[ ! -s $OUT ]]
 }
 
@@ -179,9 +181,9 @@ unattended() {
     on n1 crm_resource -r node -p verify_interval -v 1h
     on n2 touch -d '1 hour ago' /run/quickmig/rehearsal/started
     strict_cibadmin n2 never
-    lab_wait_until 120 reports n1 '^error n2: migration fails there' || die "n1 does not know"
+    lab_wait_until 120 reports n1 n2 '^error n2: migration fails there' || die "n1 does not know"
     on n2 umount /usr/sbin/cibadmin
-    lab_wait_until 120 is_quiet n1 || die "the repair is not noticed"
+    lab_wait_until 120 is_quiet n1 n2 || die "the repair is not noticed"
 }
 
 cluster_up 2
