@@ -35,21 +35,38 @@ qm__cib_remove(const char *element, const char *id, GError **error)
                             error);
 }
 
-bool
-qm__cib_remove_all(const char *path, const char *key, const GPtrArray *values,
-                   int64_t deadline, GError **error)
+char *
+qm__xpath_of_all(const char *path, const char *key, const GPtrArray *values)
 {
-    g_autoptr(GString) xpath = g_string_new(path);
-    const char *request[] = {"delete-all", NULL, NULL};
+    GString *xpath;
 
+    if (values->len == 0)
+        return NULL;
+    xpath = g_string_new(path);
     g_string_append(xpath, "[contains(' ");
     QM_EACH_IN (const char, value, values)
         g_string_append_printf(xpath, "%s ", value);
     g_string_append_printf(xpath, "', concat(' ', %s, ' '))]", key);
-    request[1] = xpath->str;
-    return values->len == 0 ||
+    return g_string_free(xpath, FALSE);
+}
+
+bool
+qm__cib_remove_matches(const char *xpath, int64_t deadline, GError **error)
+{
+    const char *request[] = {"delete-all", xpath, NULL};
+
+    return xpath == NULL ||
            qm__library_call(request, NULL, "change the cluster's configuration",
                             deadline, NULL, error);
+}
+
+bool
+qm__cib_remove_all(const char *path, const char *key, const GPtrArray *values,
+                   int64_t deadline, GError **error)
+{
+    g_autofree char *xpath = qm__xpath_of_all(path, key, values);
+
+    return qm__cib_remove_matches(xpath, deadline, error);
 }
 
 bool

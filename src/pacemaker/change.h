@@ -17,6 +17,11 @@ bool qm__cib_apply(const char *xml, GError **error);
 bool
 qm__cib_remove_all(const char *path, const char *key, const GPtrArray *values,
                    int64_t deadline, GError **error);
+/* Its two halves.  NULL: there are no values.  The caller frees. */
+char *
+qm__xpath_of_all(const char *path, const char *key, const GPtrArray *values);
+bool
+qm__cib_remove_matches(const char *xpath, int64_t deadline, GError **error);
 /* Removes one element of the configuration; succeeds if it is missing. */
 bool qm__cib_remove(const char *element, const char *id, GError **error);
 /* Removes the @constraints (IDs) of a primitive, and then the primitive. */

@@ -20,9 +20,8 @@ qm__history_drop(const qm_cib *cib, qm_history_filter filter, qm_draft *d)
 }
 
 /* The magic differs for each result. */
-bool
-qm__history_remove(const qm_cib *cib, qm_history_filter filter,
-                   int64_t deadline, GError **error)
+char *
+qm__history_xpath(const qm_cib *cib, qm_history_filter filter)
 {
     g_autoptr(GPtrArray) keys = g_ptr_array_new_with_free_func(g_free);
 
@@ -30,6 +29,15 @@ qm__history_remove(const qm_cib *cib, qm_history_filter filter,
         QM_EACH (a, s->history)
             if (filter(cib, s->name, a))
                 g_ptr_array_add(keys, g_strconcat(a->id, a->magic, NULL));
-    return qm__cib_remove_all("/cib/status//lrm_rsc_op",
-                              "@id, @transition-magic", keys, deadline, error);
+    return qm__xpath_of_all("/cib/status//lrm_rsc_op", "@id, @transition-magic",
+                            keys);
+}
+
+bool
+qm__history_remove(const qm_cib *cib, qm_history_filter filter,
+                   int64_t deadline, GError **error)
+{
+    g_autofree char *xpath = qm__history_xpath(cib, filter);
+
+    return qm__cib_remove_matches(xpath, deadline, error);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include "change.h"
 #include "cib.h"
 #include "history-entries.h"
 #include "internal.h"
@@ -50,6 +51,21 @@ qm__probe_duplicates_remove(int64_t deadline, GError **error)
 
     return qm__cib_load(deadline, &cib, error) &&
            qm__history_remove(cib, is_duplicate, deadline, error);
+}
+
+bool
+qm__probe_duplicates_remove_with(const char *xpath, int64_t deadline,
+                                 GError **error)
+{
+    g_autofree char *duplicates = NULL, *both = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (qm__cib_load(deadline, &cib, NULL))
+        duplicates = qm__history_xpath(cib, is_duplicate);
+    if (duplicates != NULL)
+        both = g_strconcat(duplicates, " | ", xpath, NULL);
+    return (both != NULL && qm__cib_remove_matches(both, deadline, NULL)) ||
+           qm__cib_remove_matches(xpath, deadline, error);
 }
 
 bool

@@ -23,7 +23,13 @@ void qm__probe_duplicates_drop(qm_draft *d);
 /* Removes those of all VMs from the cluster's CIB, but no later result.  That
  * aborts the transition in progress. */
 bool qm__probe_duplicates_remove(int64_t deadline, GError **error);
-/* The same once the cluster is idle, so that no migration is disturbed. */
+/* Removes the configuration at @xpath, and if possible the duplicates in the
+ * same update, which saves a run of the scheduler.  Otherwise quickmigd removes
+ * them. */
+bool qm__probe_duplicates_remove_with(const char *xpath, int64_t deadline,
+                                      GError **error);
+/* qm__probe_duplicates_remove() once the cluster is idle, so that no migration
+ * is disturbed. */
 bool qm__probe_duplicates_settle(int64_t deadline, GError **error);
 
 #endif

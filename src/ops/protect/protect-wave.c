@@ -72,7 +72,6 @@ await_probes(const GPtrArray *wave)
 {
     g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
     g_autoptr(GPtrArray) staged = list_staged(wave);
-    const protection *running = NULL;
     int64_t began = qm__now();
 
     QM_EACH_IN (protection, p, staged) {
@@ -82,11 +81,7 @@ await_probes(const GPtrArray *wave)
         if (!qm__await_expected(p->ctx, &probe,
                                 began + p->ctx->move_timeout * QM_S, &p->error))
             (void) qm__protect_fail_unmanaged(probe.id, &p->error);
-        else if (probe.node != NULL)
-            running = p;
     }
-    if (running != NULL) /* if this fails, quickmigd does it later */
-        (void) qm__probe_duplicates_remove(qm__op_deadline(running->ctx), NULL);
 }
 
 static void
@@ -95,6 +90,7 @@ start_managing(const GPtrArray *wave)
     g_autoptr(GPtrArray) guards = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) staged = list_staged(wave);
     g_autoptr(GError) why = NULL;
+    g_autofree char *xpath = NULL;
 
     if (staged->len == 0)
         return;
@@ -102,8 +98,9 @@ start_managing(const GPtrArray *wave)
         g_ptr_array_add(guards,
                         g_strconcat(p->plan->id, QM_GUARD_SUFFIX, NULL));
     QM_CRASH_POINT("resource-probed");
-    if (qm__cib_remove_all("/cib/configuration/resources//nvpair", "@id",
-                           guards, qm__deadline_in(CALL), &why))
+    xpath =
+        qm__xpath_of_all("/cib/configuration/resources//nvpair", "@id", guards);
+    if (qm__probe_duplicates_remove_with(xpath, qm__deadline_in(CALL), &why))
         QM_CRASH_POINT("resource-managed");
     QM_EACH_IN (protection, p, why != NULL ? staged : NULL) {
         p->error = g_error_copy(why);

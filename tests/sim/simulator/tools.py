@@ -155,7 +155,10 @@ class Tools:
                 for name in self.cib.root.xpath(xpath + "/@name"):
                     self.cib.set_attribute(call.node, str(name), None)
             case ["delete-all", xpath] if xpath.startswith("/cib/status"):
-                self.cib.remove(self.cib.root.xpath(xpath))
+                status, _, rest = xpath.partition(" | ")
+                self.cib.remove(self.cib.root.xpath(status))
+                if rest:
+                    return self.cib.edit_with([*argv[:2], rest], call.input)
             case ["serve", _]:
                 pass    # quickmigd has ended, and so has its input
             case ["dc-state"]:
