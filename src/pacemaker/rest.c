@@ -15,12 +15,16 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
+#include "cib-copy.h"
 #include "cib-given.h"
 #include "internal.h"
+#include "read-cache.h"
 #include "rest.h"
 
-#define LOOK_MS   700
-#define NEWS_TIME (2 * QM_S)
+#define LOOK_MS    700
+#define NEWS_TIME  (2 * QM_S)
+#define QUIET      (150 * QM_MS)
+#define QUIET_POLL (30 * QM_MS)
 
 /* Under way, and not over and over again. */
 static bool
@@ -62,6 +66,30 @@ qm__rest_judge(const char *cib, const char *graph, const char *resource,
     return true;
 }
 
+/* As quickmig-pcmk await-quiet.  False: the node has no copy of the CIB. */
+static bool
+watch_copy(int64_t until)
+{
+    static const char *const request[] = {
+        "select", "/cib/status/node_state/lrm/*/*/lrm_rsc_op[@op-status='-1']",
+        "/cib", NULL};
+    int64_t quiet_at = qm__deadline_in(2 * QUIET);
+    g_autofree char *last = NULL;
+
+    do {
+        char *now;
+
+        if (!qm__cib_copy_ask(request, until + QM_S, &now))
+            return false;
+        if (last != NULL && strcmp(last, now) != 0)
+            quiet_at = qm__deadline_in(QUIET);
+        g_free(last);
+        last = now;
+    } while ((!qm__passed(quiet_at) || strstr(last, "<lrm_rsc_op") != NULL) &&
+             qm__poll_again(QUIET_POLL, until));
+    return true;
+}
+
 void
 qm__cluster_await_news(int64_t deadline)
 {
@@ -69,9 +97,11 @@ qm__cluster_await_news(int64_t deadline)
     g_autofree char *ms = g_strdup_printf("%" PRIi64, time / QM_MS);
     const char *request[] = {"await-quiet", ms, NULL};
 
-    if (!qm__library_call(request, NULL, "watch the CIB",
+    qm__read_cache_flush();
+    if (!watch_copy(qm__deadline_in(time)) &&
+        !qm__library_call(request, NULL, "watch the CIB",
                           qm__deadline_in(time + QM_S), NULL, NULL))
-        g_usleep((gulong) CLAMP(qm__remaining(deadline), 0, LOOK_MS * QM_MS));
+        (void) qm__poll_again(LOOK_MS * QM_MS, deadline);
 }
 
 bool
@@ -139,12 +169,11 @@ qm__cluster_is_migrating(int64_t deadline)
         "/cib/status/node_state[@crmd!='offline' and @crmd!='0']/lrm/"
         "lrm_resources/lrm_resource[@provider='quickmig']/"
         "lrm_rsc_op[@operation='migrate_to' and @op-status='-1']";
-    const char *argv[] = {"cibadmin", "--query", "--xpath", xpath, NULL};
-    g_autofree char *out = NULL, *err = NULL;
+    static const char *const request[] = {"select", "/none", xpath, NULL};
+    g_autofree char *out = NULL;
     g_autoptr(GError) why = NULL;
-    int code;
 
-    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, &why))
+    if (!qm__library_call(request, NULL, "query the CIB", deadline, &out, &why))
         return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
-    return code == 0 && strstr(out, "migrate_to") != NULL;
+    return strstr(out, "migrate_to") != NULL;
 }

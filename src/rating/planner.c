@@ -15,18 +15,27 @@
  * found. */
 #define ALTERNATIVES 2
 
-bool
-qm__planner_new(const qm_cib *cib, qm_planner **ret, GError **error)
+static qm_planner *
+planner_of(const qm_cib *cib, qm_simulation *base)
 {
-    g_autoptr(qm_planner) p = g_new0(qm_planner, 1);
+    qm_planner *p = g_new0(qm_planner, 1);
 
-    if (!qm__simulation_new(cib, &p->base, error))
-        return false;
+    p->base = base;
     p->cib = qm__cib_ref(cib);
     p->told = qm__told_read(cib);
     p->related = qm__related_read(p->cib);
     p->readiness = qm__readiness_read(p->told, g_get_real_time());
-    *ret = g_steal_pointer(&p);
+    return p;
+}
+
+bool
+qm__planner_new(const qm_cib *cib, qm_planner **ret, GError **error)
+{
+    qm_simulation *base;
+
+    if (!qm__simulation_new(cib, &base, error))
+        return false;
+    *ret = planner_of(cib, base);
     return true;
 }
 
@@ -165,18 +174,19 @@ qm__plan_release(const qm_planner *p, const GPtrArray *vms, GPtrArray *kept,
     return qm__planner_release(&s, vms, kept, error);
 }
 
-bool
-qm__plan_is_plain(const qm_planner *p, const GArray *moves,
-                  const GPtrArray *released)
+static void
+add_moves(qm_simulation *s, const GArray *moves, const GPtrArray *released)
 {
-    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
-    guint effects = 0;
-
     qm__simulation_release(s, released);
     QM_EACH_ITEM (const qm_move_query, q, moves)
         qm__simulation_move(s, q->vm, q->node);
-    if (!qm__simulation_run(s, NULL))
-        return false;
+}
+
+static bool
+has_only(const qm_planner *p, const qm_simulation *s, const GArray *moves)
+{
+    guint effects = 0;
+
     QM_EACH_ITEM (const qm_move_query, q, moves) {
         const qm_effect *e = qm__effects_last(qm__simulation_effects(s), q->vm);
 
@@ -188,6 +198,40 @@ qm__plan_is_plain(const qm_planner *p, const GArray *moves,
     QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s))
         effects += !e->fence || e->kind != QM_EFFECT_MOVE;
     return effects == moves->len;
+}
+
+bool
+qm__plan_is_plain(const qm_planner *p, const GArray *moves,
+                  const GPtrArray *released)
+{
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+
+    add_moves(s, moves, released);
+    return qm__simulation_run(s, NULL) && has_only(p, s, moves);
+}
+
+/* A VM that is down may have been about to start, in the capacity that a move
+ * takes.  That would not show as an effect. */
+static bool
+is_anything_down(const qm_simulation *s)
+{
+    QM_EACH_IN (const qm_primitive, r, qm__simulation_primitives(s))
+        if (r->wanted && r->nodes->len == 0)
+            return true;
+    return false;
+}
+
+bool
+qm__moves_are_obvious(const qm_cib *cib, const GArray *moves,
+                      const GPtrArray *released)
+{
+    g_autoptr(qm_planner) p = planner_of(cib, qm__simulation_unsettled(cib));
+    qm_simulation *s = p->base;
+
+    add_moves(s, moves, released);
+    return qm__simulation_step(s, NULL) && has_only(p, s, moves) &&
+           !is_anything_down(s) && qm__simulation_run(s, NULL) &&
+           has_only(p, s, moves);
 }
 
 static bool

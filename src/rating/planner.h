@@ -68,6 +68,10 @@ bool qm__plan_release(const qm_planner *p, const GPtrArray *vms,
  * same time?  False if unknown. */
 bool qm__plan_is_plain(const qm_planner *p, const GArray *moves,
                        const GPtrArray *released);
+/* The same for a cluster that has nothing else to do, with one scheduler run
+ * less.  False: ask qm__plan_is_plain(). */
+bool qm__moves_are_obvious(const qm_cib *cib, const GArray *moves,
+                           const GPtrArray *released);
 
 /* The effects on other VMs if @vm is started, stopped, or both: in the order
  * that leaves it as it is. */

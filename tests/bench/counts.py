@@ -31,15 +31,25 @@ def check_programs(what, programs, limit, reads_limit):
     check(f"{what}: reads of the whole CIB", len(reads), reads_limit, reads)
 
 
+def check_drain(cluster, began):
+    """Periodic checks may fall into it; they get an idle minute's limit."""
+    programs = started(cluster, "own_programs", began)
+    own = [s for s in programs if not s.periodic]
+    check("ten VMs: drain: programs", len(own), 50, own)
+    check_programs("ten VMs: drain with periodic checks", programs,
+                   len(own) + 5 * len(cluster.lab.nodes), 10)
+    check("ten VMs: drain: I/O helpers",
+          len(started(cluster, "io_helpers", began)), 100)
+
+
 def batches(lab):
     cluster = Quickmig(lab, ["n1"] * 10)
-    cluster.add_pool()
+    cluster.add_pool(rehearsals=False)
     for step, limit in ("protect", 10), ("idle", 0), ("drain", 15):
         began = time.time()
         cluster.measure(step)
         if step == "drain":
-            check_programs("ten VMs: drain",
-                           started(cluster, "own_programs", began), 70, 10)
+            check_drain(cluster, began)
         if step != "idle":
             cluster.meter.await_idle(time.time(),
                                      IDLE if step == "drain" else 8)
@@ -49,7 +59,7 @@ def batches(lab):
 
 def idle_minute(lab):
     cluster = Quickmig(lab, sorted(lab.nodes * 10))
-    cluster.add_pool()
+    cluster.add_pool(rehearsals=False)
     cluster.measure("protect")
     cluster.meter.await_idle(time.time(), IDLE + 5)
     began = time.time()
@@ -57,7 +67,7 @@ def idle_minute(lab):
     by_node = collections.defaultdict(list)
     for start in started(cluster, "own_programs", began):
         by_node[start.node].append(start)
-    if not started(cluster, "io_helpers", began):
+    if not started(cluster, "io_helpers", 0):
         failures.append("FAIL: no process of quickmig's was observed")
     for programs in by_node.values():
         check_programs("30 VMs: a node's idle minute", programs, 5, 1)

@@ -196,11 +196,11 @@ class VirtualDomain:
 class Quickmig(VirtualDomain):
     create = "define {xml}; start {vm}"
 
-    def add_pool(self):
-        """The first rehearsals would take minutes; later ones are daily."""
+    def add_pool(self, rehearsals=True):
         self.lab.on("n1", "quickmig", "pool", "add", "vms", f"{SHARED}/vaults")
-        self.lab.on("n1", "crm_resource", "-r", "quickmigd",
-                    "-p", "verify_interval", "-v", "0")
+        if not rehearsals:
+            self.lab.on("n1", "crm_resource", "-r", "quickmigd",
+                        "-p", "verify_interval", "-v", "0")
         self.meter.await_idle(time.time(), 3)
 
     def protect(self, began):
@@ -208,8 +208,11 @@ class Quickmig(VirtualDomain):
             self.lab.on(node, "quickmig", "protect", "--all", timeout=900)
 
     def await_background_work(self):
-        """The first surveys."""
+        """The first surveys.  The first rehearsals would begin minutes later;
+        those that a move makes due run during the measurements."""
         self.meter.await_idle(time.time(), 10)
+        self.lab.on("n1", "quickmig", "verify", timeout=900)
+        self.meter.await_idle(time.time(), 3)
 
     def status(self, began):
         return super().status(began, "quickmig status")

@@ -17,6 +17,7 @@ NETLINK_CONNECTOR, PROC_EVENTS, LISTEN, NLMSG_DONE = 11, 1, 1, 3
 FORK, EXEC, RENAME, SO_RCVBUFFORCE = 1, 2, 0x200, 33
 OURS = re.compile(rb"([^\0]*/)?quickmig(d|/VirtualMachine|/Node)?\0")
 READS = re.compile(rb"crm_mon|crm_resource|pcmk\0query\0$|cibadmin\0(-Q|--q)")
+PERIODIC = (b"qm-survey", b"qm-report", b"qm-reconcile")
 LINES = {
     "run": re.compile(r"Calculated transition (\d+)"),
     "write": re.compile(r"Diff: \+\+\+ (\S+)"),
@@ -24,7 +25,7 @@ LINES = {
     "result": re.compile(r"Result of (\w+) operation for vm\d+ on \w+: ok"),
     "timeout": re.compile(r"Result of (.*): Timed Out"),
 }
-Start = collections.namedtuple("Start", "time kind node parent argv")
+Start = collections.namedtuple("Start", "time kind node parent argv periodic")
 
 
 class CpuTime:
@@ -60,6 +61,7 @@ class Programs(threading.Thread):
         self.mark = f"QM_LAB_DIR={lab.dir}\0".encode()
         self.counts = collections.Counter()
         self.ours = {}                  # quickmig's processes: parent, node
+        self.periodic = set()           # those of them that run by a timer
         self.log = []                   # what those have started
         self.start()
 
@@ -82,6 +84,11 @@ class Programs(threading.Thread):
                 self.ours[child] = pid, self.ours[pid][1]
             elif thread == child:
                 self.ours.pop(child, None)
+            if thread == child:
+                (self.periodic.add if pid in self.periodic
+                 else self.periodic.discard)(child)
+        elif what == RENAME and any(name in rest for name in PERIODIC):
+            self.periodic.add(pid)
         elif what == RENAME and pid in self.ours and b"quickmig-io" in rest:
             self.record("io_helpers", pid, b"quickmig-io")
         elif what == EXEC:
@@ -98,7 +105,7 @@ class Programs(threading.Thread):
         self.counts[kind] += 1
         parent, node = self.ours[pid]
         self.log.append(Start(time.time(), kind, node,
-                              proc_file(parent), argv))
+                              proc_file(parent), argv, pid in self.periodic))
 
 
 class Meter:

@@ -25,6 +25,7 @@
 #define CALL    (20 * QM_S)
 #define MONITOR (60 * QM_S)
 #define PROBE   (10 * QM_S)
+#define HEALTH  (10 * QM_S) /* between two reports of a node */
 
 static bool
 check_place(const qm_place *place, const char *node, GError **error)
@@ -90,7 +91,8 @@ check(qm_mover *v, const char *node, GError **error)
     qm_place place = {0};
     qm_node from, to;
 
-    if (!qm__require_file_server(v->ctx, resource, error) ||
+    if ((qm__passed(v->healthy_until) &&
+         !qm__require_file_server(v->ctx, resource, error)) ||
         !look_after_probe(v->ctx, resource, node, &at, &place, error))
         return false;
     if (!at.found || !at.ours)
@@ -233,6 +235,8 @@ qm__move_find(qm_mover *v, GError **error)
         away = qm__remote_vault_find(v->ctx, NULL, v->target->vault);
     if (v->carriers->len > 0 || away != NULL)
         v->stage = QM_STAGE_BLIND;
+    if (qm__require_file_server(v->ctx, v->target->resource, NULL))
+        v->healthy_until = qm__deadline_in(HEALTH);
     return true;
 }
 

@@ -210,8 +210,6 @@ is_poll_due(const batch *b)
 static void
 poll_if_due(batch *b)
 {
-    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
-
     if (has_landed(b))
         qm__cluster_await_news(INT64_MAX);
     else if (!is_poll_due(b))
@@ -250,14 +248,20 @@ prepare(void *state)
             }
     if (b->peer != NULL)
         receive(b);
-    begin_more(b);
+    if (!has_landed(b))
+        begin_more(b);
 }
 
+/* After a wave, one read of the status serves its VMs and the next ones. */
 static void
 watch(void *state)
 {
+    g_autoptr(qm_read_cache) cache = NULL;
+
     prepare(state);
+    cache = qm__read_cache_begin();
     poll_if_due(state);
+    begin_more(state);
 }
 
 static qm_batch_counts

@@ -8,6 +8,7 @@
  */
 #include "ops/lookup/migrations.h"
 #include "ops/op.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef enum {
     QM_MOVE_UNKNOWN,    /* the other fields are not set */
@@ -36,6 +37,8 @@ typedef struct {
     bool only_migrate; /* a stop and start of the VM itself is harmful */
     /* Another node may replace @node, and the caller removes the constraint. */
     bool draining;
+    /* NULL, or a CIB in which the whole batch affects no other resource. */
+    const qm_cib *planned_on;
     /* Each of these may be NULL, and gets @opaque. */
     bool (*confirm)(void *opaque, const char *node, GError **error);
     /* Several times a second; once with NULL at the end. */

@@ -42,6 +42,7 @@ typedef struct {
     int64_t ready_at;
     int64_t begin_by; /* the pre-copy or migration starts by then, or never */
     int64_t check_at; /* whether Pacemaker still means to migrate it */
+    int64_t healthy_until; /* its file server need not be checked again */
     int64_t watch_until; /* once it is cancelled, for Pacemaker's own attempt */
     bool constrained;    /* our location constraint may exist */
     const char *cancelled; /* the reason; NULL: not cancelled */

@@ -40,6 +40,18 @@ add_query(GArray *moves, const char *vm, const char *node)
     g_array_append_val(moves, query);
 }
 
+/* A drain's only change since its plan is its record.  Each wave is still
+ * simulated before it is committed. */
+static bool
+is_as_planned(const qm_waves *w, const qm_cib *cib)
+{
+    const qm_cib *then =
+        g_array_index(w->movers, qm_mover, 0).request->planned_on;
+    g_autofree char *conditions = then != NULL ? conditions_of(then) : NULL;
+
+    return qm__same(conditions, w->conditions) && cib->epoch <= then->epoch + 1;
+}
+
 bool
 qm__waves_are_plain(qm_waves *w)
 {
@@ -54,8 +66,10 @@ qm__waves_are_plain(qm_waves *w)
     if (cib->epoch == w->epoch && qm__same(before, w->conditions))
         return w->plain;
     w->epoch = cib->epoch;
-    w->updates = cib->updates;
-    w->plain = false;
+    w->plain = before == NULL && is_as_planned(w, cib);
+    w->updates = w->plain ? -1 : cib->updates;
+    if (w->plain)
+        return true;
     QM_EACH_ITEM (const qm_mover, v, w->movers) {
         if (v->request->node == NULL)
             return false;
@@ -63,7 +77,8 @@ qm__waves_are_plain(qm_waves *w)
             add_query(moves, v->target->resource, v->request->node);
     }
     w->plain =
-        qm__planner_new(cib, &p, NULL) && qm__plan_is_plain(p, moves, NULL);
+        qm__moves_are_obvious(cib, moves, NULL) ||
+        (qm__planner_new(cib, &p, NULL) && qm__plan_is_plain(p, moves, NULL));
     return w->plain;
 }
 
@@ -148,10 +163,12 @@ check(qm_waves *w, const qm_cib *cib, GPtrArray *wave,
     if (w->plain && wave->len == w->movers->len && cib->epoch == w->epoch &&
         cib->updates == w->updates)
         return true;
-    if (!qm__planner_new(cib, &p, error))
-        return false;
     QM_EACH_IN (const qm_mover, v, wave)
         add_query(moves, v->job.resource, v->job.target_name);
+    if (qm__moves_are_obvious(cib, moves, released))
+        return true;
+    if (!qm__planner_new(cib, &p, error))
+        return false;
     if (qm__plan_is_plain(p, moves, released))
         return true;
     if (released->len > 0) {

@@ -111,6 +111,20 @@ add_unknown(const drain *d, GPtrArray *resources)
     }
 }
 
+/* Do its VMs migrate live, and do only clones and fence devices follow? */
+static bool
+is_plain(const qm_node_plan *plan)
+{
+    QM_EACH_IN (const qm_effect, e, plan->effects) {
+        const qm_planned_move *m = qm__node_plan_find(plan, e->resource);
+
+        if (e->impact != QM_IMPACT_EXPECTED ||
+            (m != NULL ? !m->alone : !e->clone && !e->fence))
+            return false;
+    }
+    return true;
+}
+
 /* Moves the VMs that the plan does not leave to standby. */
 static bool
 move_all(drain *d, GError **error)
@@ -122,6 +136,7 @@ move_all(drain *d, GError **error)
     bool done;
 
     each.draining = true;
+    each.planned_on = is_plain(&d->result->plan) ? d->before->cib : NULL;
     if (!qm__cib_load(qm__op_deadline(d->ctx), &cib, error))
         return false;
     QM_EACH_IN (const qm_vm_report, vm, d->here) {
@@ -292,10 +307,11 @@ check_quorum(const drain *d, GError **error)
     g_autoptr(qm_status) status = NULL;
     g_auto(GStrv) needed = NULL;
 
-    if (!qm__status_load(qm__op_deadline(d->ctx), &status, error) ||
-        !qm__quorum_needs(qm__op_deadline(d->ctx), &needed, error))
+    if (!qm__quorum_needs(qm__op_deadline(d->ctx), &needed, error) ||
+        (needed != NULL && needed[0] != NULL &&
+         !qm__status_load(qm__op_deadline(d->ctx), &status, error)))
         return qm__fail_prefixed(error, UNSURE, d->node);
-    return !qm__others_need_vote(status, needed, d->node) ||
+    return status == NULL || !qm__others_need_vote(status, needed, d->node) ||
            qm__refuse(
                error,
                "%s is in standby and runs no VM, but is NOT safe to switch "

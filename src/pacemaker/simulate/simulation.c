@@ -141,16 +141,33 @@ qm__simulation_run(qm_simulation *s, GError **error)
     return true;
 }
 
-bool
-qm__simulation_new(const qm_cib *cib, qm_simulation **ret, GError **error)
+static qm_simulation *
+prepare(const qm_cib *cib)
 {
-    g_autoptr(qm_simulation) s = g_new0(qm_simulation, 1);
+    qm_simulation *s = g_new0(qm_simulation, 1);
 
     s->effects = qm__effects_new();
     s->restless = qm__effects_new();
     s->draft = qm__draft_new(cib);
     qm__finished_migrations_drop(cib, s->draft);
     trim(qm__draft_root(s->draft));
+    return s;
+}
+
+qm_simulation *
+qm__simulation_unsettled(const qm_cib *cib)
+{
+    qm_simulation *s = prepare(cib);
+
+    s->pending = qm__effects_new();
+    return s;
+}
+
+bool
+qm__simulation_new(const qm_cib *cib, qm_simulation **ret, GError **error)
+{
+    g_autoptr(qm_simulation) s = prepare(cib);
+
     if (!qm__simulation_run(s, error))
         return false;
     s->pending = g_steal_pointer(&s->effects);

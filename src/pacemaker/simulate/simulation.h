@@ -20,6 +20,9 @@ typedef struct qm_simulation qm_simulation;
 /* Completes the transition that is pending in @cib, so that it does not count
  * among the effects of later changes. */
 bool qm__simulation_new(const qm_cib *cib, qm_simulation **ret, GError **error);
+/* The same without running the scheduler, so what is pending counts among the
+ * effects of the first change.  Change and run it before any other use. */
+qm_simulation *qm__simulation_unsettled(const qm_cib *cib);
 qm_simulation *qm__simulation_copy(const qm_simulation *s);
 void qm__simulation_free(qm_simulation *s);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_simulation, qm__simulation_free)
