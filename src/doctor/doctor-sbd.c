@@ -177,13 +177,14 @@ check_watchdog_fencing(cli_examination *x)
                                  "--delete   # and use fence_sbd",
                                  property));
     else if (w->flaw == QM_WATCHDOG_SLOW_QUORUM)
-        cli_find(x, severity, "cluster",
-                 g_strdup_printf("the quorum device's sync_timeout exceeds the "
-                                 "watchdog's %u s: a node without quorum "
-                                 "counts as fenced and keeps running",
-                                 w->timeout_s),
-                 g_strdup("lower quorum.device.sync_timeout: see "
-                          "doc/guides/sbd.md"));
+        cli_find(
+            x, severity, "cluster",
+            g_strdup_printf("the quorum device's sync_timeout exceeds the "
+                            "watchdog's %u s: sbd does not finish starting, "
+                            "and so Pacemaker does not start",
+                            w->timeout_s),
+            g_strdup("lower quorum.device.sync_timeout: see "
+                     "doc/guides/sbd.md"));
     else if (w->wait_s < w->need_s)
         cli_find(x, CLI_WARNING, "cluster",
                  g_strdup_printf("a node may take %u s to reset itself, and "

@@ -25,7 +25,7 @@ bool qm__watchdog_is_unused(const qm_cib *cib);
 typedef enum {
     QM_WATCHDOG_SOUND,
     QM_WATCHDOG_HAS_DISK,   /* a node that reaches SBD's disk keeps running */
-    QM_WATCHDOG_SLOW_QUORUM /* sbd distrusts the quorum, and resets nothing */
+    QM_WATCHDOG_SLOW_QUORUM /* sbd does not finish starting, nor reset */
 } qm_watchdog_flaw;
 
 /* All zero: there is no watchdog fencing. */
