@@ -28,14 +28,14 @@ typedef struct {
     int64_t fenced_us;
 } fenced_node;
 
-/* A quorum device's vote can lapse for a moment. */
+/* Waits for quorum, and for the node to leave until @leaves_by.  A quorum
+ * device's vote can lapse for a moment. */
 static bool
-is_still_out(void *opaque, GError **error)
+await_out(const fenced_node *f, int64_t leaves_by, GError **error)
 {
-    const fenced_node *f = opaque;
-    int64_t until = MIN(
-        f->t->deadline,
-        qm__deadline_in(MIN(qm__cluster_lag(f->t->cluster), QUORUM_AT_MOST)));
+    int64_t lapse = MIN(qm__cluster_lag(f->t->cluster), QUORUM_AT_MOST);
+    int64_t quorate_by =
+        MAX(leaves_by, MIN(f->t->deadline, qm__deadline_in(lapse)));
     bool member, quorate;
     qm_node node;
 
@@ -45,12 +45,19 @@ is_still_out(void *opaque, GError **error)
         if (!qm__cluster_quorate(f->t->cluster, &quorate, error) ||
             !qm__cluster_is_member(f->t->cluster, node.id, &member, error))
             return false;
-    } while (!quorate && !member && qm__poll_again(POLL, until));
+    } while ((member || !quorate) &&
+             qm__poll_again(POLL, member ? leaves_by : quorate_by));
     if (member || !quorate)
         g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED,
                             member ? "it is a cluster member"
                                    : "this node has no quorum");
     return quorate && !member;
+}
+
+static bool
+is_still_out(void *opaque, GError **error)
+{
+    return await_out(opaque, 0, error);
 }
 
 static bool
@@ -79,11 +86,7 @@ may_end(fenced_node *f, GError **error)
     if (f->client->twin != NULL)
         return qm__fail(error, QM_ERROR_REFUSED, "%s has the same client name",
                         f->client->twin);
-    if (!await_watchdog(f, error))
-        return false;
-    while (!qm__passed(until) && !is_still_out(f, NULL))
-        g_usleep(POLL);
-    return is_still_out(f, error);
+    return await_watchdog(f, error) && await_out(f, until, error);
 }
 
 static bool
