@@ -103,7 +103,7 @@ qm__wait_for_start(qm_agent *a, GError **error)
                          error) ||
         !qm__job_register(qm__engine_uuid(e), QM_JOB_QUEUED_START, NULL,
                           error) ||
-        !qm__engine_take_turn(e, 0, INT64_MAX, false, error))
+        !qm__engine_take_turn(e, 0, INT64_MAX, error))
         return false;
     a->began = qm__now();
     qm__engine_restart_timeout(e, a->timeout_ms);

@@ -11,10 +11,8 @@
 #define SILENT (5 * QM_S) /* twice as long as a slow target's barrier */
 #define SLICE  QM_S
 
-typedef bool (*impatience)(int64_t silence);
-
-static impatience ends_if; /* atomic */
-static int ended;          /* atomic; the last answer of ends_if */
+static qm_impatience ends_if, server_ends_if; /* atomic */
+static int ended; /* atomic; the last answer of ends_if */
 
 /* For how long a failure is taken for a passing one.  What is not listed does
  * not pass by itself. */
@@ -34,17 +32,26 @@ static const struct {
 };
 
 void
-qm__patience_ends_if(impatience condition)
+qm__patience_ends_if(qm_impatience file_server, qm_impatience target)
 {
-    g_atomic_pointer_set(&ends_if, condition);
+    g_atomic_pointer_set(&server_ends_if, file_server);
+    g_atomic_pointer_set(&ends_if, target);
     g_atomic_int_set(&ended, false);
+}
+
+bool
+qm__patience_ends_for_server(int64_t silence)
+{
+    qm_impatience condition = g_atomic_pointer_get(&server_ends_if);
+
+    return condition != NULL && condition(silence);
 }
 
 /* The calls that clean up would otherwise each wait for as long again. */
 bool
 qm__patience_ends(int64_t silence)
 {
-    impatience condition = g_atomic_pointer_get(&ends_if);
+    qm_impatience condition = g_atomic_pointer_get(&ends_if);
     bool ends;
 
     if (condition == NULL ||

@@ -28,11 +28,15 @@ bool qm__patience_lasts(qm_patience *p, const GError *why);
 /* The same, after a pause that lets the other side come up. */
 bool qm__patience_again(qm_patience *p, const GError *why);
 
-/* While @condition holds, this process stops waiting for an iSCSI target or a
- * Ceph cluster that has been silent for some seconds, as if its deadline had
- * passed.  Any thread may call it, with those µs.  NULL: it waits again.  For
- * file servers, see qm__share_give_up_if(). */
-void qm__patience_ends_if(bool (*condition)(int64_t silence));
+/* Any thread may call it, with the µs for which the storage has been silent. */
+typedef bool (*qm_impatience)(int64_t silence);
+
+/* While its condition holds, this process stops waiting for a file server that
+ * hangs, or for an iSCSI target or Ceph cluster that has been silent for some
+ * seconds, as if its deadline had passed.  NULL: it waits.  Only the job table
+ * sets them; see qm__job_enter(). */
+void qm__patience_ends_if(qm_impatience file_server, qm_impatience target);
+bool qm__patience_ends_for_server(int64_t silence);
 /* A wait asks this whenever qm__patience_slice() has passed. */
 bool qm__patience_ends(int64_t silence);
 int64_t qm__patience_slice(int64_t deadline);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "mount-probe.h"
+#include "patience.h"
 #include "share.h"
 #include "timeouts.h"
 
@@ -38,16 +39,9 @@ typedef struct {
     int64_t probe_at;
 } limits;
 
-static qm_mount *first_outage;         /* atomic; never freed */
-static bool without_helpers;           /* set before there are threads */
-static qm_share_impatience impatience; /* atomic */
-static __thread int64_t gave_up_at;    /* in its last call; 0: it did not */
-
-void
-qm__share_give_up_if(qm_share_impatience condition)
-{
-    g_atomic_pointer_set(&impatience, condition);
-}
+static qm_mount *first_outage;      /* atomic; never freed */
+static bool without_helpers;        /* set before there are threads */
+static __thread int64_t gave_up_at; /* in its last call; 0: it did not */
 
 bool
 qm__share_gave_up(void)
@@ -162,14 +156,6 @@ limits_of(const qm_share *s, const qm_io_call *call)
 }
 
 static bool
-must_give_up(const qm_share *s)
-{
-    qm_share_impatience condition = g_atomic_pointer_get(&impatience);
-
-    return condition != NULL && condition(silence(s));
-}
-
-static bool
 may_wait(const qm_share *s, limits *l)
 {
     int64_t now = g_get_monotonic_time();
@@ -179,7 +165,7 @@ may_wait(const qm_share *s, limits *l)
         qm__mount_probe(s->mount);
         l->probe_at = now + PROBE_EVERY;
     }
-    gave_up = hung && must_give_up(s);
+    gave_up = hung && qm__patience_ends_for_server(silence(s));
     gave_up_at = gave_up ? g_get_monotonic_time() : 0;
     go_on = (now < l->until && !gave_up) || (now < l->grace && !hung);
     if ((hung || !go_on) && s->mount != NULL &&

@@ -33,12 +33,8 @@ qm_share *qm__share_new_for_disk(const char *path, int64_t deadline);
 /* For a process that may block but not fork: all its calls are made directly.
  */
 void qm__share_forgo_helpers(void);
-/* While this returns true, no call of this process waits for a server that
- * hangs. Any thread may call it, with the µs for which that server has been
- * silent. */
-typedef bool (*qm_share_impatience)(int64_t silence);
-void qm__share_give_up_if(qm_share_impatience condition);
-/* Did that end this thread's last wait?  Then it should not retry. */
+/* Has qm__patience_ends_if() ended this thread's last wait?  Then it should not
+ * retry. */
 bool qm__share_gave_up(void);
 /* Close its descriptors first.  Keeps errno. */
 void qm__share_free(qm_share *s);

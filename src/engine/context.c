@@ -18,9 +18,9 @@ qm__engine_has(const qm_engine *e, qm_engine_flag flag)
 {
     return (flag == QM_ENGINE_HAS_CLUSTER && e->cluster != NULL) ||
            (flag == QM_ENGINE_UNMOUNTED && e->unmounted) ||
-           (flag == QM_ENGINE_RESTORED && e->restored) ||
-           (flag == QM_ENGINE_TOO_LATE && e->late) ||
-           (flag == QM_ENGINE_WAS_RUNNING && e->found);
+           (flag == QM_ENGINE_RESTORED && e->start.restored) ||
+           (flag == QM_ENGINE_TOO_LATE && e->job.late) ||
+           (flag == QM_ENGINE_WAS_RUNNING && e->start.found);
 }
 
 bool

@@ -12,7 +12,7 @@
 #include "hints/hints.h"
 #include "image/image-crypt.h"
 #include "image/image.h"
-#include "virt/live.h"
+#include "job-state.h"
 #include "local.h"
 #include "base/mounts.h"
 #include "base/runtime.h"
@@ -24,18 +24,7 @@
 #include "virt/disk-host.h"
 #include "virt/vm.h"
 
-/* How the guest's memory gets into the vault. */
-typedef enum {
-    QM_COPY_PAUSED, /* the guest is paused from the beginning */
-    QM_COPY_ONCE,   /* it runs on while all of its memory is copied once */
-    QM_COPY_LIVE,   /* it runs on until what is left is little */
-} qm_copy;
-
-typedef struct qm_early qm_early;
-typedef struct qm_transport qm_transport;
-typedef struct qm_link qm_link;
-typedef struct qm_turn qm_turn;
-
+/* The VM, and the connections through which an action reaches it. */
 struct qm_engine {
     qm_params params;
     qm_timeouts t;
@@ -46,79 +35,50 @@ struct qm_engine {
     bool urgent;
     bool names_log;
     bool routine, scheduled;
+    bool leaving;   /* the guest returns to libvirt */
+    bool rehearsal; /* the VM runs elsewhere: its files must not be touched */
+    int64_t began;  /* the action, monotonic µs */
 
     qm_cluster *cluster;
+    qm_lock *lock; /* the VM's node lock; NULL: not taken */
+
     qm_vault *vault;
     qm_url *url;
-    char *mount;      /* the file system that the vault is in, where Pacemaker
-                         mounts it; NULL: none */
-    char *mounted_by; /* its resource; NULL: none, or not asked */
-    bool mount_moves; /* to one node at a time */
-    bool unmounted;   /* it is not here: why the engine could not be opened */
-    bool storage_failed;      /* the vault or a LUN was waited for in vain */
-    bool locked_out;          /* so was its lock, in the last acquire */
-    bool failed_over;         /* this start has taken it from a failed node */
-    bool postponed;           /* this stop or migration is */
-    bool libvirt_was_away;    /* at some time during this action */
-    qm_mount *was_full;       /* when this stop began; NULL: none was */
-    char *vault_secret;       /* CHAP; NULL: none */
-    qm_image_key *image_key;  /* NULL: not yet, or none */
-    qm_image_writer *written; /* of the last save; NULL: none */
-    uint64_t failed_bytes;    /* written by the last save that failed */
-    qm_vm *vm;
-    GArray *disk_notes;      /* qm_disk_note; NULL: not read */
-    GPtrArray *recalls;      /* qm_nfs_recall; or NULL */
-    GHashTable *open_disks;  /* a fencing method's connections; or NULL */
-    GStrv reset_files;       /* see qm__files_get_reset() */
-    GData *volume_paths;     /* of pool volumes, by their layers' names */
-    bool disks_new;          /* they say what the vault does not yet */
-    qm_domxml *dom;          /* parsed from the vault's XML; NULL: not yet */
-    char *xml;               /* the vault's XML */
-    qm_source_note *sources; /* disks that are not as it says; read with it */
-    char *fitted;      /* what was changed in it for this node; NULL: nothing */
-    qm_right_fn right; /* of the last acquire */
-    qm_lock *lock;     /* the VM's node lock; NULL: not taken */
-    qm_record record;  /* as read or written last */
+    char *mount;        /* the file system that the vault is in, where Pacemaker
+                           mounts it; NULL: none */
+    char *mounted_by;   /* its resource; NULL: none, or not asked */
+    bool mount_moves;   /* to one node at a time */
+    bool unmounted;     /* it is not here: why the engine could not be opened */
+    char *vault_secret; /* CHAP; NULL: none */
+    qm_image_key *image_key; /* NULL: not yet, or none */
+    qm_right_fn right;       /* of the last acquire */
+    qm_record record;        /* as read or written last */
     /* Its owner is surely gone, which does not change any more: of this
      * record only.  NULL: not proved. */
     char *gone_why;
     qm_record gone;
-    int64_t began;        /* the action, monotonic µs */
-    int64_t fenced_us;    /* qm_record's; 0: not asked yet */
-    int64_t paused_at;    /* the guest was suspended, monotonic µs; 0: no */
-    int64_t pause_us;     /* of the last pause that this action has ended */
-    int64_t source_ahead; /* a worker's: the offset of its source's clock, µs */
-    qm_hints *hints;      /* of a move; NULL: none */
-    qm_live *live;        /* of a live save under way; NULL: none */
-    qm_early *early;      /* a boot that is being prepared; NULL: none */
-    qm_turn *turn;        /* its memory may be copied; NULL: not asked for */
-    bool late; /* its turn would come too late, or a failover waits */
-    char *firmware_doubt; /* for the history of a boot; see firmware.h */
-    qm_copy copy;
-    struct {
-        int64_t until;  /* it is lifted then; 0: this copy has had none */
-        int64_t next;   /* when it is computed again */
-        uint64_t least; /* bytes/s that the timeout needs */
-    } limit;            /* of the bandwidth; see migrate/speed-limit.h */
-    const qm_transport *transport; /* of a migration; NULL: the vault */
-    qm_link *link;                 /* of a direct migration; NULL: none */
-    bool restored;                 /* the guest goes on from a saved state */
-    bool found;      /* a start had nothing to do: it ran here already */
-    bool ran_on;     /* somebody resumed it before its save was committed */
-    bool precopy;    /* a move that waits for migrate_to before its end */
-    bool adopted;    /* it has no gates yet: what is saved gets them; adopt.h */
-    bool leaving;    /* the guest returns to libvirt */
-    bool rehearsal;  /* the VM runs elsewhere: its files must not be touched */
-    bool plain_stop; /* its save is not part of a move with its storage */
-    qm_job_kind job;
-    char *purpose;    /* of a migration; see qm__job_purpose() */
-    bool must_finish; /* it could not yield in this phase */
-    /* A stop's way to yield.  It may reword @why. */
-    bool (*postpone)(qm_engine *e, GError **why);
-    GError *failover;   /* that was waiting at the last query; NULL: none */
-    int64_t next_query; /* monotonic µs */
-    bool last_save_known;
-    qm_history last_save; /* zero: there was none */
+    int64_t fenced_us;       /* qm_record's; 0: not asked yet */
+    qm_domxml *dom;          /* parsed from the vault's XML; NULL: not yet */
+    char *xml;               /* the vault's XML */
+    qm_source_note *sources; /* disks that are not as it says; read with it */
+
+    GArray *disk_notes;     /* qm_disk_note; NULL: not read */
+    bool disks_new;         /* they say what the vault does not yet */
+    GPtrArray *recalls;     /* qm_nfs_recall; or NULL */
+    GHashTable *open_disks; /* a fencing method's connections; or NULL */
+    GStrv reset_files;      /* see qm__files_get_reset() */
+    GData *volume_paths;    /* of pool volumes, by their layers' names */
+
+    qm_vm *vm;
+    bool libvirt_was_away; /* at some time during this action */
+    bool redefined;        /* this action has written libvirt's definition */
+    int64_t paused_at;     /* the guest was suspended, monotonic µs; 0: no */
+    int64_t pause_us;      /* of the last pause that this action has ended */
+
+    qm_job_state job;
+    qm_save_state save;
+    qm_migration_state migration;
+    qm_start_state start;
 };
 
 /* --- engine.c ------------------------------------------------------------ */
@@ -340,7 +300,8 @@ bool qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
 /* --- guest/adapt-to-node.c: what this node has, and lacks ----------------- */
 
 /* @xml with what the guest can do without as it is here; see domain/edit/fit.h.
- * @ret_xml NULL: it will do as it is.  e->fitted says what was changed. */
+ * @ret_xml NULL: it will do as it is.  e->start.fitted says what was changed.
+ */
 bool qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
                         GError **error);
 /* @why and what was changed, for the record; NULL: nothing was. */
@@ -467,7 +428,7 @@ bool qm__engine_save_image(qm_engine *e, const qm_node *target,
  * the commit.  Afterwards the guest is paused, or @error tells why it is not
  * saved, and it runs as before.  @ret_writer has finished; freeing it takes
  * time. */
-bool qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
+bool qm__engine_stream(qm_engine *e, int64_t deadline,
                        qm_image_writer **ret_writer, GError **error);
 /* @xml of the running domain, with gates for the LUNs that it uses directly.
  * The qm_engine is @engine. */

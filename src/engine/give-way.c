@@ -11,10 +11,10 @@
 #include "base/fail.h"
 #include "engine-private.h"
 #include "give-way.h"
+#include "job-record.h"
 #include "pacemaker/failover.h"
 #include "pacemaker/stalled-recovery.h"
 #include "base/patience.h"
-#include "base/share.h"
 
 #define INTERVAL     (3 * QM_S)
 #define INTERVAL_MAX (8 * QM_S)
@@ -26,24 +26,24 @@
 /* What the action's own checks tell its watchdog. */
 static _Atomic int64_t checked_at, clear_until;
 
-/* Updates e->failover, if that is due.  An action that is @silent is not making
- * room for the failed node's VMs, and also delays their starts. */
+/* Updates e->job.failover, if that is due.  An action that is @silent is not
+ * making room for the failed node's VMs, and also delays their starts. */
 static void
 query(qm_engine *e, bool silent)
 {
     int64_t now = qm__now(), deadline = MIN(now + QUERY_TIME, e->t.fallback);
 
-    if (now < MAX(e->next_query, e->began + INTERVAL))
+    if (now < MAX(e->job.next_query, e->began + INTERVAL))
         return;
-    g_clear_error(&e->failover);
-    if (qm__cluster_no_failover(e->resource, deadline, &e->failover)) {
+    g_clear_error(&e->job.failover);
+    if (qm__cluster_no_failover(e->resource, deadline, &e->job.failover)) {
         if (silent)
             (void) qm__cluster_is_recovered(e->resource, deadline,
-                                            &e->failover);
+                                            &e->job.failover);
     } else if (!silent && qm__action_makes_room(e->resource, deadline)) {
-        g_clear_error(&e->failover);
+        g_clear_error(&e->job.failover);
     }
-    e->next_query = qm__deadline_in(
+    e->job.next_query = qm__deadline_in(
         CLAMP((qm__now() - now) * QUERY_SHARE, INTERVAL, INTERVAL_MAX));
 }
 
@@ -52,9 +52,9 @@ qm__engine_no_failover(qm_engine *e, GError **error)
 {
     query(e, false);
     checked_at = qm__now();
-    clear_until = e->failover == NULL ? e->next_query : 0;
-    return e->failover == NULL ||
-           qm__fail(error, QM_ERROR_CANCELLED, "%s", e->failover->message);
+    clear_until = e->job.failover == NULL ? e->job.next_query : 0;
+    return e->job.failover == NULL ||
+           qm__fail(error, QM_ERROR_CANCELLED, "%s", e->job.failover->message);
 }
 
 bool
@@ -63,42 +63,42 @@ qm__watchdog_no_failover(qm_engine *e, GError **error)
     if (!qm__passed(clear_until))
         return true;
     query(e, qm__passed(checked_at + INTERVAL));
-    return e->failover == NULL ||
-           qm__fail(error, (qm_error_code) e->failover->code, "%s",
-                    e->failover->message);
+    return e->job.failover == NULL ||
+           qm__fail(error, (qm_error_code) e->job.failover->code, "%s",
+                    e->job.failover->message);
 }
 
 bool
 qm__engine_delays_fencing(qm_engine *e)
 {
     return !qm__engine_no_failover(e, NULL) &&
-           e->failover->code == QM_ERROR_LOST;
+           e->job.failover->code == QM_ERROR_LOST;
 }
 
 static bool
 is_repeated(qm_engine *e)
 {
-    e->postponed =
-        e->postponed ||
+    e->job.postponed =
+        e->job.postponed ||
         (qm__engine_is_repeatable(e) &&
          qm__may_give_way_again(qm__engine_uuid(e), e->record.generation));
-    return e->postponed;
+    return e->job.postponed;
 }
 
 /* Arranges for the work to be finished later.  False: it cannot. */
 static bool
 yield(qm_engine *e, GError **why)
 {
-    switch (qm__job_row(e->job)->yield) {
+    switch (qm__job_row(e->job.kind)->yield) {
     case QM_YIELD_NEVER:
         break;
     case QM_YIELD_RETRY:
         return qm__daemon_runs();
     case QM_YIELD_BACKGROUND:
-        e->late = true; /* the agent does the rest; an image stays valid */
+        e->job.late = true; /* the agent does the rest; an image stays valid */
         return true;
     case QM_YIELD_POSTPONE:
-        return e->postpone(e, why);
+        return e->job.postpone(e, why);
     case QM_YIELD_REPEAT:
         return is_repeated(e);
     case QM_YIELD_CANCEL:
@@ -107,19 +107,58 @@ yield(qm_engine *e, GError **why)
     return false;
 }
 
-bool
-qm__engine_may_continue(void *engine, GError **error)
+static bool
+may_delay_failover(qm_engine *e, GError **error)
 {
-    qm_engine *e = engine;
     g_autoptr(GError) why = NULL;
 
-    if (qm__job_row(e->job)->yield == QM_YIELD_NEVER || e->must_finish ||
-        qm__engine_no_failover(e, &why))
+    if (qm__job_row(e->job.kind)->yield == QM_YIELD_NEVER ||
+        e->job.must_finish || qm__engine_no_failover(e, &why))
         return true;
     if (yield(e, &why))
         return qm__fail(error, QM_ERROR_CANCELLED, "%s", why->message);
-    e->must_finish = true;
+    e->job.must_finish = true;
     return true;
+}
+
+/* A query of Pacemaker must not lengthen a short downtime. */
+static bool
+may_migrate(qm_engine *e, GError **error)
+{
+    qm_hints *hints = e->migration.hints;
+
+    return (hints == NULL || qm__hints_check(hints, error)) &&
+           qm__cluster_still_whole(e->cluster, error) &&
+           ((e->paused_at != 0 && !qm__passed(e->paused_at + INTERVAL)) ||
+            may_delay_failover(e, error));
+}
+
+bool
+qm__job_may_continue(void *engine, GError **error)
+{
+    qm_engine *e = engine;
+
+    qm__job_heartbeat();
+    return e->migration.is_source ? may_migrate(e, error)
+                                  : may_delay_failover(e, error);
+}
+
+qm_waited
+qm__job_wait(qm_engine *e, int64_t interval, int64_t deadline, GError **error)
+{
+    const qm_migration_state *m = &e->migration;
+    struct pollfd p = {
+        .fd = m->is_source && m->hints != NULL ? qm__hints_fd(m->hints) : -1,
+        .events = POLLIN};
+
+    if (qm__passed(deadline))
+        return QM_WAIT_TIMEOUT;
+    if (p.fd < 0)
+        (void) qm__poll_again(interval, deadline);
+    else
+        (void) poll(&p, 1,
+                    qm__remaining_ms(MIN(deadline, qm__deadline_in(interval))));
+    return qm__job_may_continue(e, error) ? QM_WAIT_DONE : QM_WAIT_CANCELLED;
 }
 
 bool
@@ -209,7 +248,7 @@ always(int64_t silence)
 void
 qm__job_enter(qm_engine *e, qm_job_kind kind)
 {
-    static bool (*const ends_if[])(int64_t silence) = {
+    static const qm_impatience ends_if[] = {
         [QM_UNTIL_DEADLINE] = NULL,
         [QM_UNTIL_FAILOVER] = delays_failover,
         [QM_UNTIL_RETRY] = delays_failover_and_is_retried,
@@ -221,22 +260,12 @@ qm__job_enter(qm_engine *e, qm_job_kind kind)
 
     if (!e->scheduled && row->record == NULL)
         return;
-    e->job = kind;
-    e->must_finish = false;
+    e->job.kind = kind;
+    e->job.must_finish = false;
     if (kind == QM_JOB_PRECOPY_AWAITED) /* it usually ends sooner */
-        e->next_query = qm__deadline_in(INTERVAL);
+        e->job.next_query = qm__deadline_in(INTERVAL);
     g_mutex_lock(&hung.mutex);
     hung.resource = g_intern_string(e->resource);
     g_mutex_unlock(&hung.mutex);
-    qm__share_give_up_if(ends_if[row->file_server]);
-    qm__patience_ends_if(ends_if[row->target]);
-}
-
-/* A query must not lengthen a short downtime. */
-bool
-qm__migration_may_continue(qm_engine *e, GError **error)
-{
-    return qm__cluster_still_whole(e->cluster, error) &&
-           ((e->paused_at != 0 && !qm__passed(e->paused_at + INTERVAL)) ||
-            qm__engine_may_continue(e, error));
+    qm__patience_ends_if(ends_if[row->file_server], ends_if[row->target]);
 }

@@ -25,11 +25,25 @@ bool qm__watchdog_no_failover(qm_engine *e, GError **error);
 /* A node's failover waits.  The restart of a VM that has crashed is never worth
  * another guest's memory. */
 bool qm__engine_delays_fencing(qm_engine *e);
-/* CANCELLED: a failover waits, and the action has arranged to finish its work
- * later.  It is a qm_keep_going. */
-bool qm__engine_may_continue(void *engine, GError **error);
-/* The same, but also CANCELLED if a node has left the cluster. */
-bool qm__migration_may_continue(qm_engine *e, GError **error);
+
+/* Between two steps: gives the job's heartbeat, and fails if it is asked to
+ * end.  CANCELLED: a failover waits, and the job has arranged to finish its
+ * work later.  A migration's source also ends if it is cancelled, if a node has
+ * left the cluster, or if its destination has given up.  It is a qm_keep_going.
+ */
+bool qm__job_may_continue(void *engine, GError **error);
+
+typedef enum {
+    QM_WAIT_DONE,      /* look again */
+    QM_WAIT_TIMEOUT,   /* the deadline had passed before; no error is set */
+    QM_WAIT_CANCELLED, /* with the error of qm__job_may_continue() */
+} qm_waited;
+
+/* The step of every wait that a request may end: sleeps for @interval µs, or
+ * until a migration's destination has news.  What must not be given up, such as
+ * a rollback, uses qm__poll_again(). */
+qm_waited
+qm__job_wait(qm_engine *e, int64_t interval, int64_t deadline, GError **error);
 
 /* Could Pacemaker repeat the action?  Not on a node that is shutting down. */
 bool qm__engine_is_repeatable(qm_engine *e);

@@ -26,6 +26,7 @@
 
 #define GONE_AT_MOST  (2 * QM_S)
 #define LONG_AGO      (30 * 24 * 3600 * QM_S)
+#define BEAT_EVERY    (100 * QM_MS)
 #define STAT_STARTED  22 /* field of /proc/PID/stat, counted from 1 */
 #define AFTER_COMMAND 3  /* the field behind the command in parentheses */
 
@@ -94,6 +95,13 @@ start_time(pid_t pid)
 
 /* --- the job's side ------------------------------------------------------ */
 
+/* This process's job in QM_SLOT_GUEST. */
+static struct {
+    pid_t pid; /* 0: none */
+    uint8_t uuid[QM_UUID_LEN];
+    int64_t next_beat;
+} own;
+
 char *
 qm__job_purpose(const char *target, const char *secret)
 {
@@ -117,6 +125,8 @@ qm__job_register(const uint8_t *uuid, qm_job_kind kind, const char *purpose,
     if (!qm__store_text(path, text, error))
         return false;
     if (row->slot == QM_SLOT_GUEST) {
+        own.pid = getpid();
+        memcpy(own.uuid, uuid, QM_UUID_LEN);
         qm__job_alive(uuid);
         QM_CRASH_POINT("registered");
     }
@@ -128,8 +138,10 @@ void
 qm__job_unregister(const uint8_t *uuid, qm_slot slot)
 {
     qm__note_remove(uuid, slots[slot].record);
-    if (slot == QM_SLOT_GUEST)
-        qm__note_remove(uuid, slots[slot].request);
+    if (slot != QM_SLOT_GUEST)
+        return;
+    qm__note_remove(uuid, slots[slot].request);
+    own.pid = 0;
 }
 
 /* The file's time is that of the monotonic clock: nobody sets that one. */
@@ -143,6 +155,14 @@ qm__job_busy(const uint8_t *uuid, int64_t time)
     heard[0].tv_sec += time / QM_S;
     heard[1] = heard[0];
     (void) utimensat(AT_FDCWD, path, heard, AT_SYMLINK_NOFOLLOW);
+    own.next_beat = time < 0 ? INT64_MAX : qm__deadline_in(time + BEAT_EVERY);
+}
+
+void
+qm__job_heartbeat(void)
+{
+    if (own.pid == getpid() && qm__passed(own.next_beat))
+        qm__job_alive(own.uuid);
 }
 
 void

@@ -28,12 +28,15 @@ bool qm__job_register(const uint8_t *uuid, qm_job_kind kind,
                       const char *purpose, GError **error);
 void qm__job_unregister(const uint8_t *uuid, qm_slot slot);
 
-/* The heartbeat of the job in QM_SLOT_GUEST. */
+/* The job in QM_SLOT_GUEST is alive now, whatever it has said before. */
 void qm__job_alive(const uint8_t *uuid);
 /* The same, and its silence means nothing for @time µs. */
 void qm__job_busy(const uint8_t *uuid, int64_t time);
 /* From now on it counts as silent. */
 void qm__job_expendable(const uint8_t *uuid);
+/* For any loop: qm__job_alive() if this process has such a job, and is neither
+ * busy nor expendable. */
+void qm__job_heartbeat(void);
 
 /* Is it asked to finish or to yield?  @ret_deadline may be NULL; it is
  * monotonic, and 0 if the request has none. */

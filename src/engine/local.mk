@@ -128,6 +128,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/integrity/shared-paths.h \
 	src/engine/job-record.c \
 	src/engine/job-record.h \
+	src/engine/job-state.h \
 	src/engine/job-table.c \
 	src/engine/job-table.h \
 	src/engine/local.c \

@@ -11,8 +11,6 @@
 #include "base/fd.h"
 #include "qemu-log.h"
 
-#define REFUSED  "load of migration failed"
-#define DEVICE   "error while loading state"
 #define STARTED  ": starting up libvirt"
 #define TAIL     8192
 #define TEXT_MAX 120
@@ -31,7 +29,7 @@ find_device(const char *path)
         return NULL;
     text[n] = '\0';
     run = g_strrstr(text, STARTED);
-    line = strstr(run != NULL ? run : text, DEVICE);
+    line = strstr(run != NULL ? run : text, QM_QEMU_BAD_DEVICE);
     return line != NULL ? g_utf8_make_valid(
                               line, (gssize) MIN(strcspn(line, "\n"), TEXT_MAX))
                         : NULL;
@@ -42,9 +40,9 @@ qm__qemu_log_name_device(const char *dir, const char *name, GError *error)
 {
     g_autofree char *path = g_strdup_printf("%s/%s.log", dir, name);
     g_autofree char *message = NULL, *device = NULL;
-    const char *at = strstr(error->message, REFUSED);
+    const char *at = strstr(error->message, QM_QEMU_LOAD_FAILED);
 
-    if (at == NULL || strstr(error->message, DEVICE) != NULL ||
+    if (at == NULL || strstr(error->message, QM_QEMU_BAD_DEVICE) != NULL ||
         (device = find_device(path)) == NULL)
         return;
     message = error->message;

@@ -10,6 +10,10 @@
 
 #define QM_QEMU_LOG_DIR "/var/log/libvirt/qemu"
 
+/* In QEMU's messages about a state that it refuses. */
+#define QM_QEMU_LOAD_FAILED "load of migration failed"
+#define QM_QEMU_BAD_DEVICE  "error while loading state"
+
 /* If @error is of a saved state that QEMU has refused, and does not name the
  * device: adds that from the log of domain @name in @dir. */
 void qm__qemu_log_name_device(const char *dir, const char *name, GError *error);

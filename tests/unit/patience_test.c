@@ -94,7 +94,7 @@ is_in_the_way(int64_t silence)
 static void
 a_failover_ends_it(void **state)
 {
-    qm__patience_ends_if(is_in_the_way);
+    qm__patience_ends_if(NULL, is_in_the_way);
     assert_int_equal(waits((qm_patience){.known = true}, QM_ERROR_IO), 60);
     failover_waits = true;
     assert_false(qm__patience_ends(4 * QM_S));
@@ -106,7 +106,7 @@ a_failover_ends_it(void **state)
     failover_waits = false;
     assert_false(qm__patience_ends(QM_S));
     assert_false(qm__patience_has_ended());
-    qm__patience_ends_if(NULL);
+    qm__patience_ends_if(NULL, NULL);
 }
 
 int

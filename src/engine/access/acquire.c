@@ -29,7 +29,7 @@ get_lock(qm_engine *e, const uint8_t *uuid, qm_newcomer who, int64_t deadline,
 {
     g_autofree char *path = qm__slot_path(uuid, QM_SLOT_GUEST);
     /* A worker is silent during each call, which a slow host prolongs. */
-    const qm_contender c = {who, e->purpose, e->t.storage, e->t.call};
+    const qm_contender c = {who, e->migration.purpose, e->t.storage, e->t.call};
 
     for (;;) {
         g_autoptr(GError) why = NULL;
@@ -167,7 +167,7 @@ qm__engine_acquire(qm_engine *e, qm_right_fn right, int64_t deadline,
     e->right = right;
     qm__vault_on_busy(e->vault, on_vault_busy, e);
     ok = qm_vault_acquire(e->vault, right, e, deadline, &e->record, &why);
-    e->locked_out = g_error_matches(why, QM_ERROR, QM_ERROR_BUSY);
+    e->start.locked_out = g_error_matches(why, QM_ERROR, QM_ERROR_BUSY);
     if (ok)
         qm__engine_time_vault(e);
     else

@@ -201,13 +201,13 @@ qm__engine_choose_copy(qm_engine *e)
     g_autofree char *why = NULL;
     qm_vm_state state;
 
-    e->copy = QM_COPY_PAUSED;
+    e->save.copy = QM_COPY_PAUSED;
     if (room >= qm__room_to_move_live(e->dom->memory) &&
         qm__engine_state(e, &state, NULL) && state == QM_VM_RUNNING &&
         qm__vm_check_live(e->vm, g_strcmp0(e->dom->type, "kvm") != 0,
                           qm__engine_call(e, e->t.end), &why, NULL) &&
         why == NULL)
-        e->copy = QM_COPY_LIVE;
+        e->save.copy = QM_COPY_LIVE;
 }
 
 static bool
@@ -275,7 +275,7 @@ qm__engine_adopt(qm_engine *e, GError **error)
     if (guest != QM_GUEST_PLAIN || qm__engine_is_saved(e))
         return refuse(e, error, "libvirt has no guest to take over");
     forget_gates(e);
-    e->adopted = true;
+    e->save.adopted = true;
     qm__engine_choose_copy(e);
     qm__engine_need_fencing(e);
     if (!begin(e, error) || !note_takeover(e, error) ||

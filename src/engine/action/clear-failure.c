@@ -61,12 +61,12 @@ qm__engine_settle_move(qm_engine *e)
 
     if (e->cluster == NULL || !runs_on(e, uuid))
         return false;
-    stays =
-        qm__settle_move(e->cluster, uuid, e->resource,
-                        qm__hints_cancelled(e->hints) ? QM_MOVE_WAS_CANCELLED
-                        : e->postponed                ? QM_MOVE_GAVE_WAY
-                                                      : QM_MOVE_HAS_FAILED,
-                        deadline, &text, &why);
+    stays = qm__settle_move(e->cluster, uuid, e->resource,
+                            qm__hints_cancelled(e->migration.hints)
+                                ? QM_MOVE_WAS_CANCELLED
+                            : e->job.postponed ? QM_MOVE_GAVE_WAY
+                                               : QM_MOVE_HAS_FAILED,
+                            deadline, &text, &why);
     if (stays)
         qm__refusal_forget(uuid);
     if (stays)

@@ -122,7 +122,7 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
 
         if (step(e, &why))
             return true;
-        if (!qm__engine_may_continue(e, NULL) ||
+        if (!qm__job_may_continue(e, NULL) ||
             !qm__patience_again(&patience, why))
             return qm__propagate(error, &why);
         if (why->code != reported)
@@ -134,9 +134,9 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
 static bool
 open_vault_patiently(qm_engine *e, GError **error)
 {
-    e->storage_failed =
+    e->start.storage_failed =
         !patiently(e, qm__address_is_known(e->params.vault), open_vault, error);
-    return !e->storage_failed;
+    return !e->start.storage_failed;
 }
 
 bool
@@ -161,14 +161,26 @@ qm__engine_open_patiently(qm_engine *e, GError **error)
            patiently(e, false, open_libvirt, error);
 }
 
+static void
+end_jobs(qm_engine *e)
+{
+    g_clear_pointer(&e->save.live, qm__live_free);
+    g_clear_pointer(&e->migration.link, qm__link_free);
+    g_clear_pointer(&e->save.written, qm__image_writer_free);
+    g_clear_pointer(&e->save.was_full, qm__mount_unref);
+    g_clear_pointer(&e->migration.hints, qm__hints_free);
+    g_clear_pointer(&e->migration.purpose, g_free);
+    g_clear_pointer(&e->migration.switchover, qm__lock_release);
+    g_clear_pointer(&e->start.fitted, g_free);
+    g_clear_pointer(&e->start.firmware_doubt, g_free);
+    g_clear_pointer(&e->job.turn, qm__turn_end);
+    g_clear_error(&e->job.failover);
+}
+
 void
 qm__engine_close(qm_engine *e)
 {
-    g_clear_pointer(&e->live, qm__live_free);
-    g_clear_pointer(&e->link, qm__link_free);
-    g_clear_pointer(&e->written, qm__image_writer_free);
-    g_clear_pointer(&e->hints, qm__hints_free);
-    g_clear_pointer(&e->turn, qm__turn_end);
+    end_jobs(e);
     g_clear_pointer(&e->lock, qm__lock_release);
     g_clear_pointer(&e->vm, qm__vm_close);
     g_clear_pointer(&e->vault, qm_vault_close);
@@ -183,13 +195,8 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->url, qm_url_free);
     g_clear_pointer(&e->vault_secret, qm__secret_free);
     g_clear_pointer(&e->image_key, qm__image_key_free);
-    g_clear_pointer(&e->was_full, qm__mount_unref);
-    g_clear_error(&e->failover);
     g_clear_pointer(&e->mount, g_free);
     g_clear_pointer(&e->mounted_by, g_free);
     g_clear_pointer(&e->xml, g_free);
-    g_clear_pointer(&e->fitted, g_free);
-    g_clear_pointer(&e->purpose, g_free);
     g_clear_pointer(&e->gone_why, g_free);
-    g_clear_pointer(&e->firmware_doubt, g_free);
 }

@@ -122,7 +122,7 @@ fail_for_fencing(qm_engine *e, const char *cause, GError **error)
 {
     if (!qm__engine_awaits_fencing(e))
         return false;
-    e->postponed = true;
+    e->job.postponed = true;
     g_clear_error(error);
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
                 "%s: this node has to be fenced for the failover", cause);
@@ -145,7 +145,7 @@ postpone(qm_engine *e, const qm_local *vm, const char *awaited,
                           cause, why->message);
         return fail_for_fencing(e, cause, error);
     }
-    e->postponed = true;
+    e->job.postponed = true;
     text = g_strconcat("its stop is postponed: ", cause, NULL);
     if (*awaited != '\0' && !g_str_has_prefix(awaited, LIBVIRT))
         (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE,
@@ -162,12 +162,13 @@ postpone_for_server(qm_engine *e, const qm_local *vm, const qm_mount *m,
                     GError **error)
 {
     g_autofree char *cause =
-        e->locked_out ? g_strdup_printf("its vault on %s (%s) is still locked",
-                                        m->dir, m->source)
-                      : qm__mount_outage_text(m);
+        e->start.locked_out
+            ? g_strdup_printf("its vault on %s (%s) is still locked", m->dir,
+                              m->source)
+            : qm__mount_outage_text(m);
 
-    return postpone(e, vm, e->locked_out ? e->params.vault : m->dir, cause,
-                    error);
+    return postpone(e, vm, e->start.locked_out ? e->params.vault : m->dir,
+                    cause, error);
 }
 
 static bool
@@ -196,9 +197,10 @@ qm__stop_give_way(qm_engine *e, GError **why)
 {
     qm_local vm;
 
-    return e->postponed || (qm__engine_identify(e, &vm) &&
-                            qm__may_give_way_again(vm.uuid, vm.generation) &&
-                            qm__stop_postpone_for_failover(e, why));
+    return e->job.postponed ||
+           (qm__engine_identify(e, &vm) &&
+            qm__may_give_way_again(vm.uuid, vm.generation) &&
+            qm__stop_postpone_for_failover(e, why));
 }
 
 /* NULL: it answers, or there is no time left to find out. */
@@ -252,7 +254,7 @@ find_cause(const qm_engine *e, const uint8_t *uuid)
 {
     qm_mount *hung = qm__share_past_outage();
 
-    if (hung == NULL && e->locked_out)
+    if (hung == NULL && e->start.locked_out)
         hung = qm__remote_mount(e->params.vault);
     if (hung == NULL)
         hung = qm__outage_of_vm(uuid, e->params.vault);
@@ -336,7 +338,7 @@ qm__stop_await_server(qm_engine *e, GError **error)
         g_autoptr(qm_mount) hung = qm__outage_of_guest(qm__engine_uuid(e));
 
         if (hung == NULL) {
-            e->was_full = qm__full_mount_of_guest(qm__engine_uuid(e));
+            e->save.was_full = qm__full_mount_of_guest(qm__engine_uuid(e));
             return true;
         }
         if (!qm__engine_is_patient(e))
@@ -369,8 +371,8 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
                                                  : qm__outage_of_guest(vm.uuid);
     if (hung == NULL) {
         /* Space that was freed meanwhile came too late for this attempt. */
-        full = e->was_full != NULL ? g_steal_pointer(&e->was_full)
-                                   : qm__full_mount_of_guest(vm.uuid);
+        full = e->save.was_full != NULL ? g_steal_pointer(&e->save.was_full)
+                                        : qm__full_mount_of_guest(vm.uuid);
         return is_poweroff(e, &vm) ||
                !(full != NULL ? postpone_for_space(e, &vm, full, error)
                               : postpone_for_libvirt(e, &vm, error));
@@ -387,22 +389,22 @@ static bool
 await_space(qm_engine *e, const qm_local *vm, const qm_mount *m, uint64_t bytes,
             int64_t until, GError **error)
 {
-    for (unsigned polls = 0;; polls++) {
-        g_autoptr(GError) why = NULL;
+    g_autoptr(GError) why = NULL;
+    bool waits = qm__job_may_continue(e, &why);
 
-        if (!qm__engine_may_continue(e, &why)) {
-            g_clear_error(error);
-            return qm__propagate(error, &why);
-        }
+    for (unsigned polls = 0; waits; polls++) {
         if (qm__has_space(m->dir, bytes))
             return true;
         if (polls == 0)
             qm__engine_report(e, "stop", "waiting for space on %s (%s)", m->dir,
                               m->source);
-        if ((polls % POWEROFF_POLLS == 0 && is_poweroff(e, vm)) ||
-            !qm__poll_again(POLL, until))
-            return false;
+        waits = (polls % POWEROFF_POLLS != 0 || !is_poweroff(e, vm)) &&
+                qm__job_wait(e, POLL, until, &why) == QM_WAIT_DONE;
     }
+    if (why == NULL)
+        return false;
+    g_clear_error(error);
+    return qm__propagate(error, &why);
 }
 
 /* A guest whose own disks are full cannot shut down either, so it waits
@@ -411,7 +413,7 @@ bool
 qm__stop_await_space(qm_engine *e, GError **error)
 {
     int64_t until = qm__engine_half(e);
-    g_autoptr(qm_mount) earlier = g_steal_pointer(&e->was_full);
+    g_autoptr(qm_mount) earlier = g_steal_pointer(&e->save.was_full);
     g_autoptr(qm_mount) full = NULL, vault = NULL;
     qm_local vm;
 
@@ -428,7 +430,7 @@ qm__stop_await_space(qm_engine *e, GError **error)
         return earlier != NULL;
     /* The failed image has been freed.  With no more space than that, another
      * save would only fill the file system again, and pause its guests. */
-    return await_space(e, &vm, vault, e->failed_bytes,
+    return await_space(e, &vm, vault, e->save.failed_bytes,
                        MIN(until, qm__deadline_in(QM_OUTAGE_PATIENCE)), error);
 }
 
@@ -445,8 +447,8 @@ qm__stop_may_drop_arrival(qm_engine *e, GError **error)
         !qm__cluster_is_member(e->cluster, e->record.owner.id, &member, NULL) ||
         !member)
         return true;
-    e->locked_out = is_locked_vault(e->params.vault);
-    return !e->locked_out || qm__stop_may_lose_memory(e, error);
+    e->start.locked_out = is_locked_vault(e->params.vault);
+    return !e->start.locked_out || qm__stop_may_lose_memory(e, error);
 }
 
 /* Else fencing costs nothing, and frees the VM. */
@@ -464,7 +466,7 @@ qm__stop_failed(qm_engine *e, GError **error)
     g_autoptr(qm_mount) hung = NULL;
     qm_local vm;
 
-    if (e->postponed || !qm__engine_identify(e, &vm))
+    if (e->job.postponed || !qm__engine_identify(e, &vm))
         return false;
     hung = find_cause(e, vm.uuid);
     if (hung != NULL) /* if this fails, the node is fenced */

@@ -7,7 +7,6 @@
  * image while it is written.
  */
 #include "config.h"
-#include <poll.h>
 #include <string.h>
 #include "base/crash.h"
 #include "base/fail.h"
@@ -100,8 +99,8 @@ static bool
 use_transport(qm_engine *e, const qm_transport *transport,
               const qm_node *target, GError **error)
 {
-    g_clear_pointer(&e->link, qm__link_free);
-    e->transport = transport;
+    g_clear_pointer(&e->migration.link, qm__link_free);
+    e->migration.transport = transport;
     return transport->choose(e, target, error);
 }
 
@@ -112,9 +111,9 @@ fall_back(qm_engine *e, const qm_node *target, GError **why)
 {
     g_autoptr(GError) also = NULL;
 
-    if (!e->transport->may_fall_back(e, target, why))
+    if (!e->migration.transport->may_fall_back(e, target, why))
         return false;
-    if (use_transport(e, e->transport->fallback, target, &also))
+    if (use_transport(e, e->migration.transport->fallback, target, &also))
         return true;
     g_prefix_error(&also, "%s; ", (*why)->message);
     g_error_free(*why);
@@ -132,8 +131,9 @@ open_hints(qm_engine *e, const qm_node *target)
         .side = QM_SIDE_SOURCE,
         .source = self->id,
         .target = target->id,
-        .live = e->copy == QM_COPY_LIVE,
-        .direct = e->transport != NULL && e->transport->flag,
+        .live = e->save.copy == QM_COPY_LIVE,
+        .direct =
+            e->migration.transport != NULL && e->migration.transport->flag,
         .phase = QM_PHASE_PREPARE,
         .total = e->dom != NULL ? e->dom->memory : 0,
         .image_id = e->record.image_id + 1, /* SAVING raises it */
@@ -146,15 +146,7 @@ open_hints(qm_engine *e, const qm_node *target)
               sizeof job.resource);
     g_strlcpy(job.source_name, self->name, sizeof job.source_name);
     g_strlcpy(job.target_name, target->name, sizeof job.target_name);
-    e->hints = qm__hints_new(&job);
-}
-
-/* Pacemaker recovers nothing until migrate_to has ended. */
-static bool
-may_wait(qm_engine *e, GError **error)
-{
-    return qm__hints_check(e->hints, error) &&
-           qm__migration_may_continue(e, error);
+    e->migration.hints = qm__hints_new(&job);
 }
 
 /* Until the target has logged in to the storage, or steps aside. */
@@ -163,13 +155,11 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
 {
     int64_t until = qm__deadline_in(qm__transport_patience(e)), age;
     const qm_job *target;
+    qm_waited waited;
 
-    while (!qm__passed(until)) {
-        struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
-
-        if (!may_wait(e, error))
-            return false;
-        target = qm__hints_other(e->hints, &age);
+    while ((waited = qm__job_wait(e, DAEMON_EVERY, until, error)) ==
+           QM_WAIT_DONE) {
+        target = qm__hints_other(e->migration.hints, &age);
         if (target != NULL && qm__job_steps_aside(target)) {
             qm__engine_report(e, "target", "%s restores the VM later: %s",
                               node->name, target->text);
@@ -182,12 +172,10 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
                 (int) target->elapsed_ms);
             return true;
         }
-        if (e->precopy)
-            qm__job_alive(qm__engine_uuid(e));
-        qm__hints_progress(e->hints);
-        (void) poll(&p, 1, DAEMON_EVERY / QM_MS);
+        qm__hints_progress(e->migration.hints);
     }
-    return qm__transport_not_ready(e, "its quickmigd does not answer", error);
+    return waited == QM_WAIT_TIMEOUT &&
+           qm__transport_not_ready(e, "its quickmigd does not answer", error);
 }
 
 /* For a target of the first release. */
@@ -208,15 +196,14 @@ static bool
 await_daemon(qm_engine *e, const qm_node *target, GError **error)
 {
     int64_t until = qm__deadline_in(DAEMON_AT_MOST);
+    qm_waited waited = QM_WAIT_DONE;
 
-    while (!qm__hints_has_daemon(e->hints, target->id) &&
-           qm__hints_has_daemon(e->hints, qm__cluster_self(e->cluster)->id) &&
-           !qm__passed(until)) {
-        if (!may_wait(e, error))
-            return false;
-        g_usleep(DAEMON_EVERY);
-    }
-    return true;
+    while (waited == QM_WAIT_DONE &&
+           !qm__hints_has_daemon(e->migration.hints, target->id) &&
+           qm__hints_has_daemon(e->migration.hints,
+                                qm__cluster_self(e->cluster)->id))
+        waited = qm__job_wait(e, DAEMON_EVERY, until, error);
+    return waited != QM_WAIT_CANCELLED;
 }
 
 static bool
@@ -228,7 +215,7 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
 
     if (!await_daemon(e, target, error))
         return false;
-    if (!qm__hints_has_daemon(e->hints, target->id)) {
+    if (!qm__hints_has_daemon(e->migration.hints, target->id)) {
         qm__engine_report(e, "target",
                           "no quickmigd on %s: it restores the VM once the "
                           "state is saved completely",
@@ -236,12 +223,12 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
         return qm__engine_target_has_key(e, target, error) &&
                qm__transport_may_pause(e, "the destination has no quickmigd",
                                        error) &&
-               qm__hints_check(e->hints, error);
+               qm__hints_check(e->migration.hints, error);
     }
     if (!qm__engine_key_mark(e, offer.key_mark, error))
         return false;
     tell_params(&e->params, &offer.params);
-    qm__hints_offer(e->hints, &offer);
+    qm__hints_offer(e->migration.hints, &offer);
     QM_CRASH_POINT("offered");
     return await_target(e, target, error);
 }
@@ -250,19 +237,20 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
 static bool
 agree(qm_engine *e, const qm_node *target, GError **error)
 {
-    qm_job *job = qm__hints_job(e->hints);
+    qm_job *job = qm__hints_job(e->migration.hints);
     GError *why = NULL;
 
-    if (e->transport->accepted == NULL || e->transport->accepted(e, &why))
+    if (e->migration.transport->accepted == NULL ||
+        e->migration.transport->accepted(e, &why))
         return true;
     if (!fall_back(e, target, &why)) {
-        e->transport = NULL; /* there is nothing left to try */
+        e->migration.transport = NULL; /* there is nothing left to try */
         g_propagate_error(error, why);
         return false;
     }
     g_error_free(why);
-    job->direct = e->transport->flag;
-    job->live = e->copy == QM_COPY_LIVE;
+    job->direct = e->migration.transport->flag;
+    job->live = e->save.copy == QM_COPY_LIVE;
     return true;
 }
 
@@ -273,14 +261,14 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
 {
     bool queues;
 
-    if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, true, error) ||
-        (e->transport == NULL &&
+    if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, error) ||
+        (e->migration.transport == NULL &&
          !use_transport(
              e, qm__transport_of(qm__params_transport(&e->params)->flag),
              target, error)))
         return false;
     open_hints(e, target);
-    qm__hints_job(e->hints)->resets = qm__files_get_reset(e);
+    qm__hints_job(e->migration.hints)->resets = qm__files_get_reset(e);
     queues = qm__engine_has_queues(e);
     if ((queues && !qm__engine_target_knows(e, target, error)) ||
         !invite_target(e, target, error) || !agree(e, target, error) ||
@@ -299,7 +287,7 @@ static bool
 was_too_much(qm_engine *e, const GError *why)
 {
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE) ||
-        e->copy != QM_COPY_LIVE || e->record.state != QM_STATE_RUNNING ||
+        e->save.copy != QM_COPY_LIVE || e->record.state != QM_STATE_RUNNING ||
         e->params.keep_downtime_limit)
         return false;
     qm__engine_report(e, "mode", "%s: quick instead", why->message);
@@ -313,11 +301,11 @@ try_again(qm_engine *e, const qm_node *target, GError **why)
 {
     unsigned tries = G_MAXUINT; /* libvirt's refusal is the move's end */
 
-    if (e->transport != NULL && e->transport->fallback != NULL &&
-        !qm__is_lost(*why))
+    if (e->migration.transport != NULL &&
+        e->migration.transport->fallback != NULL && !qm__is_lost(*why))
         return fall_back(e, target, why);
-    e->transport = NULL;
-    return !e->precopy &&
+    e->migration.transport = NULL;
+    return !e->migration.precopy &&
            (was_too_much(e, *why) ||
             qm__engine_save_again(e, *why, e->t.storage, &tries));
 }
@@ -333,9 +321,9 @@ save_for(qm_engine *e, const qm_node *target, GError **error)
             g_propagate_error(error, why);
             return false;
         }
-        if (e->hints != NULL)
-            qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
-        g_clear_pointer(&e->hints, qm__hints_free);
+        if (e->migration.hints != NULL)
+            qm__hints_phase(e->migration.hints, QM_PHASE_FAILED, why->message);
+        g_clear_pointer(&e->migration.hints, qm__hints_free);
         g_clear_error(&why);
     }
     return true;
@@ -369,11 +357,11 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return qm__engine_clear(e, e->t.end, error);
     if (!qm__cluster_node(e->cluster, target, &node, error))
         return false;
-    if (!e->precopy)
+    if (!e->migration.precopy)
         read_mode(e);
     may_begin = qm__refusal_check(e, target, &why);
     if (may_begin && preflight(e, &node, &why) && save_for(e, &node, &why)) {
-        qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
+        qm__hints_phase(e->migration.hints, QM_PHASE_DONE, NULL);
         return true;
     }
     qm__refusal_record(e, target, why);
@@ -381,13 +369,13 @@ move_marked(qm_engine *e, const char *target, GError **error)
         qm__disks_unbar(e);
     /* quickmig move waits for the reason.  The next image's ID would make the
      * next migration look as if it had failed already. */
-    if (e->hints == NULL) {
+    if (e->migration.hints == NULL) {
         open_hints(e, &node);
-        qm__hints_job(e->hints)->image_id = 0;
+        qm__hints_job(e->migration.hints)->image_id = 0;
     }
     if (!may_begin && why->code == QM_ERROR_CANCELLED)
-        qm__hints_cancel(e->hints);
-    qm__hints_phase(e->hints,
+        qm__hints_cancel(e->migration.hints);
+    qm__hints_phase(e->migration.hints,
                     g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED)
                         ? QM_PHASE_CANCELLED
                         : QM_PHASE_FAILED,
@@ -399,6 +387,7 @@ move_marked(qm_engine *e, const char *target, GError **error)
 static bool
 move_locked(qm_engine *e, const char *target, GError **error)
 {
+    e->migration.is_source = true;
     qm__room_use(qm__engine_uuid(e));
     if (move_marked(e, target, error))
         return true;
@@ -409,8 +398,8 @@ move_locked(qm_engine *e, const char *target, GError **error)
 static void
 set_purpose(qm_engine *e, const char *target)
 {
-    g_free(e->purpose);
-    e->purpose = qm__job_purpose(target, e->params.image_secret);
+    g_free(e->migration.purpose);
+    e->migration.purpose = qm__job_purpose(target, e->params.image_secret);
 }
 
 bool
@@ -432,13 +421,13 @@ qm__engine_precopy(qm_engine *e, const char *target, GError **error)
 {
     bool ok;
 
-    e->precopy = true;
+    e->migration.precopy = true;
     qm__job_enter(e, QM_JOB_PRECOPY);
     set_purpose(e, target);
     if (!qm__engine_lock(e, QM_BY_OTHER, qm__engine_call(e, e->t.work), error))
         return false;
-    ok = qm__job_register(qm__engine_uuid(e), QM_JOB_PRECOPY, e->purpose,
-                          error) &&
+    ok = qm__job_register(qm__engine_uuid(e), QM_JOB_PRECOPY,
+                          e->migration.purpose, error) &&
          move_locked(e, target, error);
     qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
     if (!ok)

@@ -186,7 +186,7 @@ carry_out(qm_engine *e, const qm_decision *d, bool *ret_settled, GError **error)
     qm_fault fault = QM_FAULT_OTHER;
 
     *ret_settled = true;
-    if (e->early != NULL && d->row->action != QM_ACTION_COLD_BOOT) {
+    if (e->start.early != NULL && d->row->action != QM_ACTION_COLD_BOOT) {
         *ret_settled = false; /* it is in the way; then decide again */
         return qm__early_drop(e, error);
     }
@@ -214,7 +214,7 @@ carry_out(qm_engine *e, const qm_decision *d, bool *ret_settled, GError **error)
 static bool
 prepare(qm_engine *e, bool boot, GError **error)
 {
-    g_autofree char *xml = NULL; /* e->fitted is what is wanted of it */
+    g_autofree char *xml = NULL; /* e->start.fitted is what is wanted of it */
 
     qm__room_keep(qm__engine_uuid(e));
     if (!qm__sources_may_start(e, boot, error))
@@ -230,7 +230,8 @@ prepare(qm_engine *e, bool boot, GError **error)
     if (!qm__disks_check_identity(e, qm__engine_call(e, e->t.end), error))
         return false;
     qm__disks_note_identity(e);
-    return !boot || e->early != NULL || qm__engine_boot_xml(e, &xml, error);
+    return !boot || e->start.early != NULL ||
+           qm__engine_boot_xml(e, &xml, error);
 }
 
 /* What a boot had to change is known before the record says that it runs. */
@@ -243,15 +244,16 @@ take(qm_engine *e, qm_decision *d, GError **error)
                 e->record.owner.id != qm__cluster_self(e->cluster)->id
             ? g_strdup_printf("%s (%s)", d->row->why, e->record.owner.name)
             : NULL;
-    const char *why = !boot                       ? NULL
-                      : e->firmware_doubt != NULL ? e->firmware_doubt
-                                                  : lost;
+    const char *why = !boot ? NULL
+                      : e->start.firmware_doubt != NULL
+                          ? e->start.firmware_doubt
+                          : lost;
     g_autofree char *cause =
         boot ? qm__engine_fitted_cause(e, why != NULL ? why : d->row->why)
              : NULL;
     qm_figures figures = {.cause = cause != NULL ? cause : why};
 
-    if (boot && e->early != NULL)
+    if (boot && e->start.early != NULL)
         qm__engine_pause_ours(e);
     if (qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, d, error))
         return true;
@@ -319,7 +321,7 @@ static bool
 give_up(qm_engine *e, bool untouched)
 {
     g_autoptr(GError) why = NULL;
-    bool begun = e->early != NULL;
+    bool begun = e->start.early != NULL;
 
     if (!qm__early_drop(e, &why))
         qm__engine_report(e, "start", "cleanup failed: %s", why->message);
@@ -337,7 +339,7 @@ acquire_vault(qm_engine *e, GError **error)
 
     if (qm__engine_acquire(e, right_to_start, qm__engine_storage(e), &why))
         return true;
-    if (e->locked_out)
+    if (e->start.locked_out)
         return qm__engine_acquire(e, right_to_start, e->t.work, error);
     return qm__propagate(error, &why);
 }
@@ -348,8 +350,7 @@ has_turn(qm_engine *e, GError **error)
 {
     return e->record.state == QM_STATE_OFF ||
            e->record.state == QM_STATE_RUNNING ||
-           qm__engine_take_turn(e, e->record.image_length, e->t.work, false,
-                                error);
+           qm__engine_take_turn(e, e->record.image_length, e->t.work, error);
 }
 
 /* @migrating: the source has just written the record, and the guest is paused.
@@ -363,10 +364,10 @@ start_locked(qm_engine *e, bool migrating, GError **error)
         (!migrating && !qm__engine_reclaim(e, false, error)) ||
         !is_running_here(e, &running, error))
         return false;
-    e->found = running;
+    e->start.found = running;
     if (running)
         return true;
-    if (e->job != QM_JOB_QUEUED_START)
+    if (e->job.kind != QM_JOB_QUEUED_START)
         qm__job_enter(e, migrating ? QM_JOB_MIGRATE_FROM : QM_JOB_START);
     if (!qm__crash_loop_check(e, error) || !has_turn(e, error))
         return false;

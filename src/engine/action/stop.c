@@ -101,7 +101,7 @@ shut_down(qm_engine *e, qm_kill_reason or_else, GError **error)
             failed ? "the guest shut down: it failed its health checks"
                    : "the guest shut down",
             error);
-    if (e->postponed)
+    if (e->job.postponed)
         return qm__propagate(error, &why);
     qm__engine_report(e, "stop", "the guest did not shut down: %s",
                       why->message);
@@ -163,11 +163,11 @@ copy_ahead(qm_engine *e, int64_t until)
     int64_t ahead = qm__timeouts_ahead(
         until, qm__engine_save_time(save_size(e), qm__engine_rate(e)));
 
-    e->copy = QM_COPY_PAUSED;
-    e->plain_stop = ahead > 0 && !qm__engine_moves_along(e);
-    if (ahead > 0 && e->params.mode != QM_MODE_QUICK && !e->plain_stop)
+    e->save.copy = QM_COPY_PAUSED;
+    e->save.plain_stop = ahead > 0 && !qm__engine_moves_along(e);
+    if (ahead > 0 && e->params.mode != QM_MODE_QUICK && !e->save.plain_stop)
         qm__engine_choose_copy(e);
-    return e->copy == QM_COPY_PAUSED ? 0 : ahead;
+    return e->save.copy == QM_COPY_PAUSED ? 0 : ahead;
 }
 
 /* The guest runs on after a failure, and can be saved as well as before. */
@@ -180,13 +180,13 @@ save_patiently(qm_engine *e, GError **error)
     unsigned tries = 0;
 
     while (!qm__engine_save(e, NULL, ahead > 0 ? ahead : until, &why)) {
-        if (e->postponed)
+        if (e->job.postponed)
             return qm__propagate(error, &why);
         if (ahead > 0 && e->record.state == QM_STATE_RUNNING) {
             qm__engine_report(e, "save", "%s; now with the guest paused",
                               why->message);
             ahead = 0;
-            e->copy = QM_COPY_PAUSED;
+            e->save.copy = QM_COPY_PAUSED;
             g_clear_error(&why);
             continue;
         }
@@ -204,9 +204,9 @@ has_turn(qm_engine *e, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
-    if (qm__engine_take_turn(e, save_size(e), e->t.work, false, &why))
+    if (qm__engine_take_turn(e, save_size(e), e->t.work, &why))
         return true;
-    if (e->postponed)
+    if (e->job.postponed)
         return qm__propagate(error, &why);
     qm__engine_report(e, "stop",
                       "%s: shutting the guest down instead; quickmig doctor "
@@ -248,9 +248,9 @@ save_or_shut_down(qm_engine *e, GError **error)
             e->record.state != QM_STATE_RUNNING)
             return qm__propagate(error, &why);
         qm__engine_end_turn(e); /* other VMs need not wait with this one */
-        again =
-            !e->postponed && tries < SAVES_MAX && qm__stop_await_space(e, &why);
-        if (e->postponed)
+        again = !e->job.postponed && tries < SAVES_MAX &&
+                qm__stop_await_space(e, &why);
+        if (e->job.postponed)
             return qm__propagate(error, &why);
         if (e->params.stop_action == QM_STOP_POWEROFF) /* asked for meanwhile */
             return force_off(e, QM_KILL_REQUESTED, error);
@@ -258,7 +258,7 @@ save_or_shut_down(qm_engine *e, GError **error)
                           again ? "trying again"
                                 : "shutting the guest down instead");
     }
-    return !e->postponed && shut_down(e, QM_KILL_NO_STOP, error);
+    return !e->job.postponed && shut_down(e, QM_KILL_NO_STOP, error);
 }
 
 /* Pacemaker starts no failover before this stop has ended, and a guest that
@@ -270,7 +270,7 @@ shut_down_or_save(qm_engine *e, bool requested, GError **error)
 
     if (ask_guest(e, true, &why))
         return power_off(e, "the guest shut down", error);
-    if (e->postponed)
+    if (e->job.postponed)
         return qm__propagate(error, &why);
     qm__engine_report(e, "stop", "the guest did not shut down: %s",
                       why->message);
@@ -294,7 +294,7 @@ power_down(qm_engine *e, GError **error)
         return force_off(e, QM_KILL_FAILED, error);
     if (!is_sound(e))
         return shut_down(e, QM_KILL_FAILED, error);
-    e->postpone = qm__stop_give_way;
+    e->job.postpone = qm__stop_give_way;
     qm__job_enter(e, QM_JOB_STOP);
     return e->params.stop_action == QM_STOP_SAVE &&
                    !qm__refusal_precedes_stop(e)
@@ -418,7 +418,7 @@ stop_with_fallbacks(qm_engine *e, GError **error)
         return false;
     qm__room_use(qm__engine_uuid(e));
     if (!stop_locked(e, &why)) {
-        if (e->postponed)
+        if (e->job.postponed)
             return qm__propagate(error, &why);
         qm__engine_report(e, "stop", "%s: continuing without the vault",
                           why->message);

@@ -101,7 +101,7 @@ qm__early_begin(qm_engine *e)
     if (qm__engine_boot_xml(e, &y->gates_xml, NULL))
         y->thread = qm__thread_new("early", run, y, NULL);
     if (y->thread != NULL)
-        e->early = y;
+        e->start.early = y;
     else
         early_free(y);
 }
@@ -125,7 +125,7 @@ is_same_xml(qm_engine *e)
 bool
 qm__early_usable(qm_engine *e)
 {
-    qm_early *y = e->early;
+    qm_early *y = e->start.early;
     bool ok;
 
     if (y == NULL)
@@ -141,14 +141,14 @@ qm__early_usable(qm_engine *e)
 bool
 qm__early_domain(qm_engine *e, GError **error)
 {
-    qm_early *y = e->early;
+    qm_early *y = e->start.early;
     bool ok;
 
     await_end(y);
     ok = y->domain_ok;
     if (!ok)
         g_propagate_error(error, g_steal_pointer(&y->error));
-    e->early = NULL;
+    e->start.early = NULL;
     early_free(y);
     return ok;
 }
@@ -156,12 +156,12 @@ qm__early_domain(qm_engine *e, GError **error)
 bool
 qm__early_drop(qm_engine *e, GError **error)
 {
-    qm_early *y = e->early;
+    qm_early *y = e->start.early;
 
     if (y == NULL)
         return true;
     await_end(y);
-    e->early = NULL;
+    e->start.early = NULL;
     early_free(y);
     g_clear_pointer(&e->dom, qm__domxml_free); /* as the vault has it now */
     g_clear_pointer(&e->xml, g_free);

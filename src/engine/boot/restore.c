@@ -52,7 +52,7 @@ start_cpus(qm_engine *e, GError **error)
 {
     g_autofree char *xml = NULL;
 
-    if (e->early != NULL)
+    if (e->start.early != NULL)
         return qm__early_domain(e, error) && qm__engine_unpause(e, error);
     return qm__engine_boot_xml(e, &xml, error) &&
            qm__engine_await_locks(e, true, error) &&
@@ -94,7 +94,7 @@ static bool
 stream_in(qm_engine *e, const qm_following *following, qm_load *load,
           GError **error)
 {
-    const qm_following complete = {.keep_going = qm__engine_may_continue,
+    const qm_following complete = {.keep_going = qm__job_may_continue,
                                    .opaque = e};
     const qm_following *f = following != NULL ? following : &complete;
     qm_image_reader *r;
@@ -355,10 +355,10 @@ paused_about(qm_engine *e, int64_t committed)
     const qm_job *source;
     int64_t age;
 
-    if (e->hints == NULL)
+    if (e->migration.hints == NULL)
         return committed;
-    (void) qm__hints_check(e->hints, NULL);
-    source = qm__hints_other(e->hints, &age);
+    (void) qm__hints_check(e->migration.hints, NULL);
+    source = qm__hints_other(e->migration.hints, &age);
     return committed -
            (source != NULL ? (int64_t) source->pause_ms * QM_MS : 0);
 }
@@ -369,8 +369,8 @@ clock_offset(const qm_engine *e, uint32_t node)
 {
     g_autoptr(GArray) clocks = NULL;
 
-    if (e->hints != NULL)
-        return e->source_ahead;
+    if (e->migration.hints != NULL)
+        return e->migration.source_ahead;
     if (node == qm__cluster_self(e->cluster)->id ||
         !qm__clocks_ask(qm__deadline_in(CLOCK_AT_MOST), &clocks, NULL))
         return 0;
@@ -421,10 +421,10 @@ qm__engine_take_over(qm_engine *e, qm_load *load, GError **error)
     if (!run(e, &figures, error))
         return false;
     qm__firmware_resumed(e);
-    e->restored = true;
+    e->start.restored = true;
     e->pause_us = figures.pause_us;
-    if (e->hints != NULL)
-        qm__hints_job(e->hints)->pause_ms =
+    if (e->migration.hints != NULL)
+        qm__hints_job(e->migration.hints)->pause_ms =
             (uint32_t) (figures.pause_us / QM_MS);
     if (!e->record.suspended)
         qm__engine_report(e, "resume", "guest runs, paused for %" PRIi64 " ms",

@@ -74,9 +74,9 @@ ask_agent_once(waiting *w, int64_t limit)
 static bool
 is_fenced_next(waiting *w)
 {
-    bool due = w->next_query != w->e->next_query;
+    bool due = w->next_query != w->e->job.next_query;
 
-    w->next_query = w->e->next_query;
+    w->next_query = w->e->job.next_query;
     return due && qm__engine_awaits_fencing(w->e);
 }
 
@@ -91,7 +91,7 @@ keep_waiting(void *opaque, GError **error)
     if (++w->rounds % 3 == 0 && qm__stop_request_apply(e) &&
         e->params.stop_action == QM_STOP_POWEROFF)
         return qm__fail(error, QM_ERROR_CANCELLED, "poweroff was requested");
-    if (!qm__engine_may_continue(e, error))
+    if (!qm__job_may_continue(e, error))
         return false;
     if (qm__engine_no_failover(e, &why) || !(w->yield || is_fenced_next(w)))
         return true;

@@ -237,6 +237,7 @@ define(qm_engine *e, const char *xml, const char *copy, qm_copy_state *state,
             (void) qm__copy_state_write(uuid, state, NULL);
         return qm__propagate(error, &why);
     }
+    e->redefined = true;
     state->generation = e->record.generation;
     state->claim = 0;
     replace(&state->stored, checksum(e->xml));

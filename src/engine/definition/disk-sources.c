@@ -244,10 +244,14 @@ compare(qm_engine *e, bool plugged, GError **error)
     return true;
 }
 
+/* Our own change of the definition outdates the summary.  A second look costs
+ * less than the monitor that quickmigd would run for it. */
 bool
 qm__sources_look(qm_engine *e, GError **error)
 {
-    return compare(e, false, error);
+    e->redefined = false;
+    return compare(e, false, error) &&
+           (!e->redefined || compare(e, false, error));
 }
 
 bool

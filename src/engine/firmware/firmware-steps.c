@@ -49,12 +49,13 @@ qm__firmware_is_taken(qm_engine *e)
 static void
 note_doubt(qm_engine *e, const qm_fw_item *item)
 {
-    char *text = e->firmware_doubt == NULL
-                     ? g_strdup_printf("booted; maybe old: %s", item->name)
-                     : g_strdup_printf("%s, %s", e->firmware_doubt, item->name);
+    char *text =
+        e->start.firmware_doubt == NULL
+            ? g_strdup_printf("booted; maybe old: %s", item->name)
+            : g_strdup_printf("%s, %s", e->start.firmware_doubt, item->name);
 
-    g_free(e->firmware_doubt);
-    e->firmware_doubt = text;
+    g_free(e->start.firmware_doubt);
+    e->start.firmware_doubt = text;
 }
 
 static qm_fw_fetch
@@ -137,7 +138,7 @@ qm__firmware_fetch(qm_engine *e, bool boot, GError **error)
     GError *why = NULL;
     bool ok;
 
-    g_clear_pointer(&e->firmware_doubt, g_free);
+    g_clear_pointer(&e->start.firmware_doubt, g_free);
     if (!qm__engine_need_xml(e, error))
         return false;
     ok = qm__firmware_parse(e->xml, &files, &why) &&
@@ -400,7 +401,7 @@ qm__firmware_watch(qm_engine *e)
 {
     g_autoptr(GError) why = NULL;
 
-    if ((e->record.state == QM_STATE_RUNNING || e->link != NULL) &&
+    if ((e->record.state == QM_STATE_RUNNING || e->migration.link != NULL) &&
         !store(e, RUNS, &why) && !g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
         tell(e, why);
 }

@@ -18,6 +18,7 @@
 #include "engine/access/file/file-owners.h"
 #include "virt/pools.h"
 #include "engine/engine-private.h"
+#include "virt/qemu-log.h"
 
 static unsigned
 ones(const uint8_t *mask, size_t size)
@@ -88,7 +89,7 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
     g_auto(GStrv) changes = NULL;
     g_autofree char *cpus = qm__host_cpus();
     g_autofree char *nodes = qm__host_nodes();
-    g_autofree char *before = g_steal_pointer(&e->fitted);
+    g_autofree char *before = g_steal_pointer(&e->start.fitted);
     qm_media_check media = {e, xml};
     qm_fit_host host = {.node = qm__cluster_self(e->cluster)->name,
                         .is_missing = qm__medium_is_missing,
@@ -106,16 +107,18 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
     labelled = qm__files_claim(e, *ret_xml != NULL ? *ret_xml : xml);
     qm__take_edited_xml(ret_xml, labelled);
     if (changes[0] != NULL)
-        e->fitted = g_strjoinv("; ", changes);
-    if (e->fitted != NULL && g_strcmp0(before, e->fitted) != 0)
-        qm__engine_report(e, "xml", "%s", e->fitted);
+        e->start.fitted = g_strjoinv("; ", changes);
+    if (e->start.fitted != NULL && g_strcmp0(before, e->start.fitted) != 0)
+        qm__engine_report(e, "xml", "%s", e->start.fitted);
     return true;
 }
 
 char *
 qm__engine_fitted_cause(const qm_engine *e, const char *why)
 {
-    return e->fitted != NULL ? g_strdup_printf("%s; %s", why, e->fitted) : NULL;
+    return e->start.fitted != NULL
+               ? g_strdup_printf("%s; %s", why, e->start.fitted)
+               : NULL;
 }
 
 /* --- whose fault --------------------------------------------------------- */
@@ -125,8 +128,8 @@ qm__engine_fitted_cause(const qm_engine *e, const char *why)
 bool
 qm__state_is_refused(const char *message)
 {
-    return (strstr(message, "load of migration failed") != NULL ||
-            strstr(message, "error while loading state") != NULL) &&
+    return (strstr(message, QM_QEMU_LOAD_FAILED) != NULL ||
+            strstr(message, QM_QEMU_BAD_DEVICE) != NULL) &&
            strstr(message, "device 'cpu'") == NULL;
 }
 

@@ -184,6 +184,6 @@ qm__engine_correct_clock(qm_engine *e)
 void
 qm__engine_set_clock(qm_engine *e)
 {
-    if (e->restored && !e->record.suspended)
+    if (e->start.restored && !e->record.suspended)
         qm__engine_correct_clock(e);
 }

@@ -116,7 +116,7 @@ static void
 read_ahead(const receiver *r)
 {
     int64_t age;
-    const qm_job *source = qm__hints_other(r->e->hints, &age);
+    const qm_job *source = qm__hints_other(r->e->migration.hints, &age);
     uint64_t here;
 
     if (r->reader == NULL || source == NULL)
@@ -134,13 +134,13 @@ static void
 report_qemu(receiver *r)
 {
     qm_engine *e = r->e;
-    qm_job *job = qm__hints_job(e->hints);
+    qm_job *job = qm__hints_job(e->migration.hints);
     qm_qemu_stage stage = qm__incoming_poll(&r->incoming, e->vm, r->load->fifo);
 
     if (job->qemu == stage)
         return;
     job->qemu = stage;
-    qm__hints_tell(e->hints);
+    qm__hints_tell(e->migration.hints);
 }
 
 /* With nothing to write, no broken pipe shows that QEMU failed to start. */
@@ -149,7 +149,7 @@ check_starting(const receiver *r, GError **error)
 {
     struct pollfd p = {.fd = qm__fifo_fd(r->load->fifo)};
 
-    if (qm__hints_job(r->e->hints)->qemu == QM_QEMU_LOADING ||
+    if (qm__hints_job(r->e->migration.hints)->qemu == QM_QEMU_LOADING ||
         poll(&p, 1, 0) <= 0)
         return true;
     return qm__fail(error, QM_ERROR_IO,
@@ -160,7 +160,7 @@ check_starting(const receiver *r, GError **error)
 static bool
 load_before_commit(receiver *r, GError **error)
 {
-    qm_hints *h = r->e->hints;
+    qm_hints *h = r->e->migration.hints;
     struct pollfd done = {.fd = qm__vm_job_fd(r->load->job), .events = POLLIN};
     int64_t age;
     const qm_job *source = qm__hints_other(h, &age);
@@ -185,7 +185,7 @@ keep_going(void *opaque, GError **error)
 {
     receiver *r = opaque;
     qm_engine *e = r->e;
-    qm_job *job = qm__hints_job(e->hints);
+    qm_job *job = qm__hints_job(e->migration.hints);
 
     qm__job_alive(qm__engine_uuid(e));
     if (r->reader != NULL) {
@@ -194,8 +194,8 @@ keep_going(void *opaque, GError **error)
             return false;
         report_qemu(r);
     }
-    qm__hints_progress(e->hints);
-    if (!qm__hints_check(e->hints, error))
+    qm__hints_progress(e->migration.hints);
+    if (!qm__hints_check(e->migration.hints, error))
         return false;
     read_ahead(r);
     return !qm__passed(r->next_look) || check_source(r, error);
@@ -214,14 +214,14 @@ await_record(receiver *r, qm_state state, int64_t every, int64_t at_most,
         qm__job_alive(qm__engine_uuid(r->e));
         qm__vault_set_deadline(r->e->vault, qm__engine_call(r->e, until));
         if (!check_record(r, &begun, error) ||
-            !qm__hints_check(r->e->hints, error))
+            !qm__hints_check(r->e->migration.hints, error))
             return false;
         if (begun && (r->e->record.state == state ||
                       r->e->record.state == QM_STATE_SAVED))
             return true;
         if (qm__passed(until))
             return refuse(r, "its source has stopped sending", error);
-        qm__hints_progress(r->e->hints);
+        qm__hints_progress(r->e->migration.hints);
         g_usleep((gulong) every);
     }
 }
@@ -233,7 +233,7 @@ right_to_receive(const qm_record *record, void *engine, GError **error)
     qm_engine *e = engine;
 
     if (record->state == QM_STATE_SAVED &&
-        record->image_id == qm__hints_job(e->hints)->image_id &&
+        record->image_id == qm__hints_job(e->migration.hints)->image_id &&
         record->target.id == qm__cluster_self(e->cluster)->id &&
         !qm__tombstone_is_set(qm__engine_uuid(e), record->image_id))
         return true;
@@ -288,9 +288,9 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
     qm__engine_need_fencing(e);
     qm__engine_recall_disks(e);
     qm__vault_prepare(e->vault);
-    e->source_ahead =
-        qm__hints_source_clock(e->hints, qm__deadline_in(CLOCK_AT_MOST));
-    qm__hints_phase(e->hints, QM_PHASE_READY, NULL);
+    e->migration.source_ahead = qm__hints_source_clock(
+        e->migration.hints, qm__deadline_in(CLOCK_AT_MOST));
+    qm__hints_phase(e->migration.hints, QM_PHASE_READY, NULL);
     QM_CRASH_POINT("ready");
     return true;
 }
@@ -324,12 +324,13 @@ static bool
 await_files(receiver *r, GError **error)
 {
     qm_engine *e = r->e;
-    struct pollfd p[] = {{.fd = qm__hints_fd(e->hints), .events = POLLIN},
-                         {.fd = qm__vm_job_fd(r->load->job), .events = POLLIN}};
+    struct pollfd p[] = {
+        {.fd = qm__hints_fd(e->migration.hints), .events = POLLIN},
+        {.fd = qm__vm_job_fd(r->load->job), .events = POLLIN}};
     int64_t until = e->t.work, age;
 
     while (keep_going(r, error)) {
-        const qm_job *source = qm__hints_other(e->hints, &age);
+        const qm_job *source = qm__hints_other(e->migration.hints, &age);
 
         if (source != NULL && !source->resets)
             return true;
@@ -339,7 +340,7 @@ await_files(receiver *r, GError **error)
             continue;
         if (!qm__engine_await_loaded(e, r->load, error))
             return false;
-        qm__hints_phase(e->hints, QM_PHASE_LOADED, NULL);
+        qm__hints_phase(e->migration.hints, QM_PHASE_LOADED, NULL);
         until = MIN(qm__deadline_in(COMMIT_AT_MOST), until);
         p[1].fd = -1;
     }
@@ -354,11 +355,11 @@ follow(receiver *r, qm_load *load, GError **error)
     r->load = load;
     if (!await_record(r, QM_STATE_SAVING, BEGIN_EVERY, BEGIN_AT_MOST, error))
         return false;
-    qm__hints_phase(r->e->hints, QM_PHASE_COPY, NULL);
+    qm__hints_phase(r->e->migration.hints, QM_PHASE_COPY, NULL);
     if (!qm__engine_load(r->e, &following, load, error) ||
         (r->offer->job.resets && !await_files(r, error)))
         return false;
-    qm__hints_soon(r->e->hints, QM_PHASE_LOADED);
+    qm__hints_soon(r->e->migration.hints, QM_PHASE_LOADED);
     QM_CRASH_POINT("followed");
     if (!qm__receive_await_unlock(r->e, right_to_receive) &&
         !await_record(r, QM_STATE_SAVED, COMMIT_EVERY, COMMIT_AT_MOST, error))
@@ -390,7 +391,7 @@ qm__receive_drop(qm_engine *e, const GError *cause)
     qm__job_alive(qm__engine_uuid(e)); /* and busy no more */
     if (!qm__engine_clear(e, e->t.end, &why)) {
         qm__engine_report(e, "receive", "cleanup failed: %s", why->message);
-        qm__hints_phase(e->hints, QM_PHASE_FAILED, cause->message);
+        qm__hints_phase(e->migration.hints, QM_PHASE_FAILED, cause->message);
         if (!clear_later(e))
             return false;
     }
@@ -406,7 +407,7 @@ acquire(receiver *r, GError **error)
 {
     qm_engine *e = r->e;
 
-    qm__hints_soon(e->hints, QM_PHASE_TAKEOVER);
+    qm__hints_soon(e->migration.hints, QM_PHASE_TAKEOVER);
     qm__job_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (qm__vault_acquired(e->vault) ||
         qm__engine_acquire(e, right_to_receive, e->t.work, error))
@@ -425,14 +426,14 @@ open_hints(qm_engine *e, const qm_message *offer)
     job.phase = QM_PHASE_PREPARE;
     job.qemu = QM_QEMU_STARTING;
     job.bytes = job.rate = 0;
-    e->hints = qm__hints_new(&job);
+    e->migration.hints = qm__hints_new(&job);
 }
 
 void
 qm__engine_decline(qm_engine *e, const qm_message *offer, const GError *why)
 {
     open_hints(e, offer);
-    qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
+    qm__hints_phase(e->migration.hints, QM_PHASE_FAILED, why->message);
 }
 
 /* The source has barred it since its notes were read here. */
@@ -454,7 +455,7 @@ load_image(receiver *r, qm_load *load, GError **error)
 {
     bool ok;
 
-    qm__hints_job(r->e->hints)->versions =
+    qm__hints_job(r->e->migration.hints)->versions =
         qm__vm_versions(r->e->vm, false, qm__engine_call(r->e, r->e->t.end));
     qm__job_enter(r->e, QM_JOB_RECEIVE_LOAD);
     ok = qm__receive_prepare(r->e, r->offer, error) && follow(r, load, error);
@@ -526,7 +527,7 @@ steps_aside(qm_engine *e, const qm_message *offer)
 {
     if (!qm__firmware_is_taken(e) || !can_read(e, offer, NULL))
         return false;
-    qm__hints_phase(e->hints, QM_PHASE_PREPARE,
+    qm__hints_phase(e->migration.hints, QM_PHASE_PREPARE,
                     "its TPM is in use until the source node has stopped it");
     qm__engine_report(e, "receive",
                       "left to migrate_from: this node shares the directory of "
@@ -547,13 +548,13 @@ qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error)
         qm__job_register(qm__engine_uuid(e), QM_JOB_RECEIVE, NULL, &why) &&
         receive_locked(e, offer, &why)) {
         qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
-        qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
+        qm__hints_phase(e->migration.hints, QM_PHASE_DONE, NULL);
         g_clear_pointer(&e->lock, qm__lock_release);
         qm__engine_set_clock(e);
         return true;
     }
     if (e->lock != NULL)
         qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
-    qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
+    qm__hints_phase(e->migration.hints, QM_PHASE_FAILED, why->message);
     return qm__propagate(error, &why);
 }

@@ -13,9 +13,10 @@
 #include "engine/engine-private.h"
 #include "engine/state/queue.h"
 
-#define LOOK_FIRST (50 * QM_MS)
-#define LOOK_LAST  QM_S
-#define NEED_MAX   (86400 * QM_S)
+#define LOOK_FIRST      (50 * QM_MS)
+#define LOOK_LAST       QM_S
+#define SWITCHOVER_WAIT (400 * QM_MS) /* longer ones no longer coincide */
+#define NEED_MAX        (86400 * QM_S)
 
 static int64_t
 need_of(qm_engine *e, uint64_t bytes)
@@ -26,7 +27,7 @@ need_of(qm_engine *e, uint64_t bytes)
 }
 
 static bool
-await(qm_engine *e, qm_wish *wish, bool move, GError **error)
+await(qm_engine *e, qm_wish *wish, GError **error)
 {
     int64_t nap = LOOK_FIRST;
     qm_turn_verdict verdict;
@@ -34,7 +35,7 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
     for (;;) {
         g_autoptr(GError) why = NULL;
 
-        if (!qm__turn_look(e->turn, wish, &verdict, &why)) {
+        if (!qm__turn_look(e->job.turn, wish, &verdict, &why)) {
             if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY)) {
                 qm__engine_report(e, "turn", "%s", why->message);
                 return true;
@@ -44,36 +45,35 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
         if (verdict == QM_TURN_GO)
             return true;
         if (verdict == QM_TURN_LATE) {
-            e->late = true;
+            e->job.late = true;
             return qm__fail(
                 error, QM_ERROR_BUSY,
                 "VM %s: timed out waiting for other saves and restores "
                 "on this node",
                 qm_vault_get_info(e->vault)->name);
         }
-        if (!(move ? qm__migration_may_continue(e, error)
-                   : qm__engine_may_continue(e, error)))
+        if (qm__job_wait(e, nap, INT64_MAX, error) != QM_WAIT_DONE)
             return false;
-        qm__job_alive(qm__engine_uuid(e)); /* if this is one */
-        g_usleep((gulong) nap);
         nap = MIN(2 * nap, LOOK_LAST);
     }
 }
 
 bool
-qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline, bool move,
+qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline,
                      GError **error)
 {
     int64_t began = qm__now();
     qm_wish wish = {.deadline = deadline,
-                    .urgent_at = move ? began + (deadline - began) / 4 : 0};
+                    .urgent_at = e->migration.is_source
+                                     ? began + (deadline - began) / 4
+                                     : 0};
     g_autoptr(GError) why = NULL;
     qm_turn_verdict verdict;
 
-    if (e->turn != NULL)
+    if (e->job.turn != NULL)
         return true;
-    if (!qm__turn_ask(qm__engine_uuid(e), &e->turn, &why) ||
-        !qm__turn_look(e->turn, &wish, &verdict, &why)) {
+    if (!qm__turn_ask(qm__engine_uuid(e), &e->job.turn, &why) ||
+        !qm__turn_look(e->job.turn, &wish, &verdict, &why)) {
         qm__engine_report(e, "turn", "%s", why->message);
         return true;
     }
@@ -83,7 +83,7 @@ qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline, bool move,
     qm__engine_report(
         e, "turn", "waiting: the memory of %d other VMs is being copied here",
         QM_TURNS);
-    if (!await(e, &wish, move, error)) {
+    if (!await(e, &wish, error)) {
         qm__engine_end_turn(e);
         return false;
     }
@@ -95,5 +95,27 @@ qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline, bool move,
 void
 qm__engine_end_turn(qm_engine *e)
 {
-    g_clear_pointer(&e->turn, qm__turn_end);
+    g_clear_pointer(&e->job.turn, qm__turn_end);
+}
+
+bool
+qm__precopy_may_finish(qm_engine *e)
+{
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), "switchover.lock", NULL);
+    qm_migration_state *m = &e->migration;
+
+    if (m->asked_at == 0) {
+        if (!qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, NULL))
+            return false;
+        m->asked_at = qm__now();
+    }
+    return m->switchover != NULL || qm__passed(m->asked_at + SWITCHOVER_WAIT) ||
+           qm__lock_take(path, "the switchover", 0, &m->switchover, NULL);
+}
+
+void
+qm__precopy_end(qm_engine *e)
+{
+    g_clear_pointer(&e->migration.switchover, qm__lock_release);
 }

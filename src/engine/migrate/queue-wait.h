@@ -9,11 +9,18 @@
 #include "engine/engine.h"
 
 /* Waits for it, for a copy of @bytes that has to be done by @deadline.
- * BUSY, and e->late: it would come too late.  CANCELLED: a node was lost in a
- * @move. */
+ * BUSY, and e->job.late: it would come too late.  Other errors are those of
+ * qm__job_wait(). */
 bool qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline,
-                          bool move, GError **error);
+                          GError **error);
 /* The copy is over: somebody else's turn. */
 void qm__engine_end_turn(qm_engine *e);
+
+/* Has migrate_to asked this pre-copy to finish, and may it do so now?  Those
+ * that are asked together switch over one after the other: side by side, each
+ * would lengthen the others' downtime. */
+bool qm__precopy_may_finish(qm_engine *e);
+/* The guest runs on its destination, or here again. */
+void qm__precopy_end(qm_engine *e);
 
 #endif

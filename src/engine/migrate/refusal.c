@@ -38,8 +38,9 @@ qm__refusal_record(qm_engine *e, const char *target, const GError *why)
     g_autofree char *path = qm__vm_path(qm__engine_uuid(e), NOTE);
     refusal r = {.generation = e->record.generation,
                  .time = qm__now(),
-                 .precopy = e->precopy,
-                 .cancelled = e->precopy && qm__hints_cancelled(e->hints)};
+                 .precopy = e->migration.precopy,
+                 .cancelled = e->migration.precopy &&
+                              qm__hints_cancelled(e->migration.hints)};
 
     g_strlcpy(r.target, target, sizeof r.target);
     g_strlcpy(r.cause, why->message, sizeof r.cause);

@@ -19,6 +19,7 @@
 #include "engine/engine-private.h"
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
+#include "queue-wait.h"
 #include "transport.h"
 #include "engine/job-record.h"
 
@@ -42,8 +43,7 @@ qm__engine_resume_when_unlocked(qm_engine *e, GError **error)
         if (strstr(why->message, " lock") == NULL || qm__passed(until))
             return qm__propagate(error, &why);
         g_clear_error(&why);
-        if (e->precopy)
-            qm__job_alive(qm__engine_uuid(e));
+        qm__job_heartbeat();
         g_usleep(UNLOCK_EVERY);
     }
     return true;
@@ -98,7 +98,7 @@ roll_back(qm_engine *e, const char *why, bool *ret_committed, GError **error)
 
     *ret_committed = false;
     /* It must not suspend a guest that goes on. */
-    g_clear_pointer(&e->live, qm__live_free);
+    g_clear_pointer(&e->save.live, qm__live_free);
     if (!reconnect(e, error) || !qm__switchover_recover(e, true, error))
         return false;
     if (qm__switchover_is_committed(&e->record)) {
@@ -202,18 +202,18 @@ commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
     int64_t took = qm__now() - began;
     qm_figures figures = {.cause = cause,
                           .bytes = length,
-                          .duration_us = e->limit.until != 0 ? 0 : took,
+                          .duration_us = e->save.limit.until != 0 ? 0 : took,
                           .pause_us = qm__now() - e->paused_at};
 
     if (!qm__engine_transition(e, QM_EVENT_COMMIT, &figures,
                                qm__engine_storage(e), NULL, error)) {
-        e->ran_on = g_error_matches(*error, QM_ERROR, QM_ERROR_REFUSED);
+        e->save.ran_on = g_error_matches(*error, QM_ERROR, QM_ERROR_REFUSED);
         return false;
     }
-    if (e->hints != NULL) {
-        qm__hints_job(e->hints)->pause_ms =
+    if (e->migration.hints != NULL) {
+        qm__hints_job(e->migration.hints)->pause_ms =
             (uint32_t) (figures.pause_us / QM_MS);
-        qm__hints_soon(e->hints, QM_PHASE_COMMITTED);
+        qm__hints_soon(e->migration.hints, QM_PHASE_COMMITTED);
     }
     QM_CRASH_POINT("committed");
     qm__engine_report(e, "saved",
@@ -231,14 +231,15 @@ let_target_go_first(qm_engine *e)
     const qm_job *target;
     g_autoptr(GError) ignored = NULL;
 
-    if (e->hints == NULL)
+    if (e->migration.hints == NULL)
         return;
     while (!qm__passed(until)) {
-        struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+        struct pollfd p = {.fd = qm__hints_fd(e->migration.hints),
+                           .events = POLLIN};
 
-        if (!qm__hints_check(e->hints, &ignored))
+        if (!qm__hints_check(e->migration.hints, &ignored))
             g_clear_error(&ignored);
-        target = qm__hints_other(e->hints, &age);
+        target = qm__hints_other(e->migration.hints, &age);
         if (target == NULL || age > 2 * TARGET_FIRST ||
             qm__job_steps_aside(target) || qm__phase_ended(target->phase))
             return;
@@ -251,10 +252,12 @@ static bool
 exit_first(qm_engine *e)
 {
     int64_t until = MIN(qm__deadline_in(LOAD_AT_MOST), qm__engine_half(e)), age;
-    struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+    struct pollfd p = {.fd = qm__hints_fd(e->migration.hints),
+                       .events = POLLIN};
 
     while (!qm__passed(until)) {
-        (void) qm__hints_check(e->hints, NULL); /* too late to cancel */
+        (void) qm__hints_check(e->migration.hints,
+                               NULL); /* too late to cancel */
         if (qm__transport_follower(e, &age) == NULL)
             break;
         (void) poll(&p, 1, qm__remaining_ms(until));
@@ -269,8 +272,8 @@ secure_files(qm_engine *e)
 {
     if (!qm__shield_raise(qm__engine_uuid(e), e->reset_files) && !exit_first(e))
         return;
-    qm__hints_job(e->hints)->resets = 0;
-    qm__hints_tell(e->hints);
+    qm__hints_job(e->migration.hints)->resets = 0;
+    qm__hints_tell(e->migration.hints);
 }
 
 /* Committed: a leftover here costs memory and is cleared by the stop that
@@ -281,10 +284,11 @@ leave(qm_engine *e)
     g_autoptr(GError) why = NULL;
 
     let_target_go_first(e);
-    if (e->hints != NULL)
-        qm__hints_tell(e->hints);
-    g_clear_pointer(&e->live, qm__live_free);
-    g_clear_pointer(&e->link, qm__link_free);
+    qm__precopy_end(e);
+    if (e->migration.hints != NULL)
+        qm__hints_tell(e->migration.hints);
+    g_clear_pointer(&e->save.live, qm__live_free);
+    g_clear_pointer(&e->migration.link, qm__link_free);
     if (!qm__engine_clear(e, e->t.end, &why))
         qm__engine_report(e, "save", "cleanup failed: %s", why->message);
 }
@@ -317,9 +321,9 @@ qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
 {
     int64_t began = qm__now();
 
-    g_clear_pointer(&e->written, qm__image_writer_free);
-    return qm__engine_stream(e, target, deadline, &e->written, error) &&
-           commit(e, qm__image_written(e->written), began, error);
+    g_clear_pointer(&e->save.written, qm__image_writer_free);
+    return qm__engine_stream(e, deadline, &e->save.written, error) &&
+           commit(e, qm__image_written(e->save.written), began, error);
 }
 
 /* From the entry to SAVING up to the commit.  @error: not NULL. */
@@ -330,12 +334,12 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     bool ok;
 
     e->paused_at = 0; /* of a save that failed */
-    e->ran_on = false;
-    if (e->hints != NULL)
-        qm__hints_phase(e->hints, QM_PHASE_COPY, NULL);
+    e->save.ran_on = false;
+    if (e->migration.hints != NULL)
+        qm__hints_phase(e->migration.hints, QM_PHASE_COPY, NULL);
     ok = wake(e, again, error) &&
-         (e->transport != NULL
-              ? e->transport->transfer
+         (e->migration.transport != NULL
+              ? e->migration.transport->transfer
               : qm__engine_save_image)(e, target, deadline, error);
     qm__urgent_end();
     return ok;
@@ -345,7 +349,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 static bool
 can_unplug(const qm_engine *e, GError **error)
 {
-    return !e->dom->teamed || e->copy != QM_COPY_PAUSED ||
+    return !e->dom->teamed || e->save.copy != QM_COPY_PAUSED ||
            qm__fail(error, QM_ERROR_UNSUPPORTED,
                     "its memory cannot be saved: %s",
                     qm__domxml_why_unsaved(e->dom));
@@ -357,11 +361,12 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
 {
     qm_figures figures = {
         .target = target,
-        .cause = e->plain_stop ? qm__cause_text(QM_CAUSE_STOPPING) : NULL};
+        .cause = e->save.plain_stop ? qm__cause_text(QM_CAUSE_STOPPING) : NULL};
     GError *why = NULL;
     qm_decision d;
-    bool resets = target != NULL && e->transport != NULL &&
-                  e->transport->leaves_qemu && qm__hints_job(e->hints)->resets;
+    bool resets = target != NULL && e->migration.transport != NULL &&
+                  e->migration.transport->leaves_qemu &&
+                  qm__hints_job(e->migration.hints)->resets;
 
     /* Without the key nothing is begun: never in the clear instead. */
     if (!qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error) ||
@@ -392,7 +397,7 @@ bool
 qm__engine_save_again(qm_engine *e, const GError *why, int64_t until,
                       unsigned *tries)
 {
-    bool away = e->ran_on || qm__is_lost(why) ||
+    bool away = e->save.ran_on || qm__is_lost(why) ||
                 g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND);
     bool strange = g_error_matches(why, QM_ERROR, QM_ERROR_IO) ||
                    g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
@@ -415,29 +420,29 @@ find_last_save(qm_engine *e)
     g_autoptr(GArray) entries = NULL;
     g_autoptr(GError) ignored = NULL;
 
-    if (e->last_save_known)
+    if (e->save.last_known)
         return;
-    e->last_save_known = true;
+    e->save.last_known = true;
     if (!qm_vault_read_history(e->vault, &entries, &ignored))
         return; /* then it is not known */
     QM_EACH_ITEM (const qm_history, h, entries)
         if (h->to == QM_STATE_SAVED && h->bytes > 0 && h->duration_us > 0)
-            e->last_save = *h;
+            e->save.last = *h;
 }
 
 uint64_t
 qm__engine_rate(qm_engine *e)
 {
     find_last_save(e);
-    if (e->last_save.duration_us == 0)
+    if (e->save.last.duration_us == 0)
         return 0;
-    return (uint64_t) ((double) e->last_save.bytes * QM_S /
-                       (double) e->last_save.duration_us);
+    return (uint64_t) ((double) e->save.last.bytes * QM_S /
+                       (double) e->save.last.duration_us);
 }
 
 uint64_t
 qm__engine_last_bytes(qm_engine *e)
 {
     find_last_save(e);
-    return e->last_save.bytes;
+    return e->save.last.bytes;
 }

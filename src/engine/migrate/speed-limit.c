@@ -20,7 +20,7 @@ static uint64_t
 configured(const qm_engine *e)
 {
     g_autofree char *node = qm__node_speed();
-    unsigned sharers = e->turn != NULL ? qm__turn_sharers(e->turn) : 1;
+    unsigned sharers = e->job.turn != NULL ? qm__turn_sharers(e->job.turn) : 1;
 
     return sharers > 0 ? qm__params_speed(&e->params, node, sharers) : 0;
 }
@@ -28,9 +28,9 @@ configured(const qm_engine *e)
 static uint64_t
 current(const qm_engine *e)
 {
-    uint64_t speed = qm__passed(e->limit.until) ? 0 : configured(e);
+    uint64_t speed = qm__passed(e->save.limit.until) ? 0 : configured(e);
 
-    return speed != 0 ? MAX(speed, e->limit.least) : 0;
+    return speed != 0 ? MAX(speed, e->save.limit.least) : 0;
 }
 
 uint64_t
@@ -39,20 +39,20 @@ qm__speed_limit_begin(qm_engine *e, int64_t until)
     int64_t time = qm__remaining(until) / 3 * 2;
     uint64_t bytes = e->dom->memory, speed;
 
-    e->limit.until = 0;
-    if (e->transport == NULL || e->copy == QM_COPY_PAUSED || time < QM_S ||
-        (speed = configured(e)) == 0)
+    e->save.limit.until = 0;
+    if (e->migration.transport == NULL || e->save.copy == QM_COPY_PAUSED ||
+        time < QM_S || (speed = configured(e)) == 0)
         return 0;
     if (bytes <= MEASURE_MAX)
         bytes = MIN(bytes, qm__vm_touched_memory(e->vm));
-    e->limit.until = qm__deadline_in(time);
-    e->limit.least = bytes / (uint64_t) (time / QM_S);
+    e->save.limit.until = qm__deadline_in(time);
+    e->save.limit.least = bytes / (uint64_t) (time / QM_S);
     qm__engine_report(e, "limit", "%" PRIu64 " MiB/s%s",
-                      MAX(speed, e->limit.least) >> 20,
-                      e->limit.least >> 20 > speed >> 20
+                      MAX(speed, e->save.limit.least) >> 20,
+                      e->save.limit.least >> 20 > speed >> 20
                           ? ", because the timeout is too short for less"
                           : "");
-    return MAX(speed, e->limit.least);
+    return MAX(speed, e->save.limit.least);
 }
 
 void
@@ -60,13 +60,13 @@ qm__speed_limit_update(qm_engine *e)
 {
     int64_t deadline;
 
-    if (e->limit.until == 0 || !qm__passed(e->limit.next))
+    if (e->save.limit.until == 0 || !qm__passed(e->save.limit.next))
         return;
-    e->limit.next = qm__deadline_in(UPDATE_EVERY);
+    e->save.limit.next = qm__deadline_in(UPDATE_EVERY);
     /* Then it has only the time of migrate_to. */
-    if (e->precopy &&
+    if (e->migration.precopy &&
         qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, &deadline) &&
         deadline > 0)
-        e->limit.until = MIN(deadline, e->limit.until);
-    qm__live_limit(e->live, current(e));
+        e->save.limit.until = MIN(deadline, e->save.limit.until);
+    qm__live_limit(e->save.live, current(e));
 }

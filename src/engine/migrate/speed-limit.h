@@ -11,7 +11,7 @@
 
 /* For a copy that must end at @until.  Returns bytes/s; 0: no limit. */
 uint64_t qm__speed_limit_begin(qm_engine *e, int64_t until);
-/* Passes changes on to e->live. */
+/* Passes changes on to e->save.live. */
 void qm__speed_limit_update(qm_engine *e);
 
 #endif

@@ -26,7 +26,7 @@ qm__transport_may_run(qm_engine *e, char **ret_why, GError **error)
 static bool
 must_keep_limit(const qm_engine *e)
 {
-    return e->params.keep_downtime_limit && e->transport != NULL &&
+    return e->params.keep_downtime_limit && e->migration.transport != NULL &&
            e->params.mode != QM_MODE_QUICK;
 }
 
@@ -61,15 +61,16 @@ qm__transport_not_ready(qm_engine *e, const char *what, GError **error)
         error, QM_ERROR_CANCELLED,
         "%s is not ready: %s; see quickmig's log there, or raise the "
         "timeout of %s",
-        qm__hints_job(e->hints)->target_name, what,
-        e->precopy ? "quickmig move" : "migrate_to");
+        qm__hints_job(e->migration.hints)->target_name, what,
+        e->migration.precopy ? "quickmig move" : "migrate_to");
 }
 
 const qm_job *
 qm__transport_follower(const qm_engine *e, int64_t *ret_age)
 {
-    const qm_job *target =
-        e->hints != NULL ? qm__hints_other(e->hints, ret_age) : NULL;
+    const qm_job *target = e->migration.hints != NULL
+                               ? qm__hints_other(e->migration.hints, ret_age)
+                               : NULL;
     bool follows =
         target != NULL && qm__transport_kind(target->direct)->uses_image &&
         (target->phase == QM_PHASE_READY || target->phase == QM_PHASE_COPY);
@@ -81,11 +82,13 @@ static qm_converge_limits
 limits_of(const qm_engine *e, int64_t deadline)
 {
     int64_t time = qm__remaining(deadline);
-    bool once = e->copy == QM_COPY_ONCE;
+    bool once = e->save.copy == QM_COPY_ONCE;
 
     return (qm_converge_limits){
         .downtime_limit_ms = e->params.downtime_limit_ms,
-        .first_ms = e->transport != NULL ? e->transport->first_pause_ms : 0,
+        .first_ms = e->migration.transport != NULL
+                        ? e->migration.transport->first_pause_ms
+                        : 0,
         .until = deadline - time + time / 4 * (once ? ONCE_SHARE : LIVE_SHARE),
         .once = once,
         .max_throttle = e->params.max_throttle,
@@ -101,9 +104,9 @@ qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error)
 {
     qm_converge_limits limits = limits_of(e, deadline);
 
-    return qm__vm_set_downtime(e->vm,
-                               e->precopy ? 1 : qm__converge_first(&limits),
-                               qm__engine_call(e, deadline), error);
+    return qm__vm_set_downtime(
+        e->vm, e->migration.precopy ? 1 : qm__converge_first(&limits),
+        qm__engine_call(e, deadline), error);
 }
 
 /* libvirt resets the speed for each save, but keeps that of a direct migration
@@ -120,21 +123,23 @@ qm__transport_steer(qm_engine *e, bool held, uint64_t slow, int64_t deadline,
     if (speed != 0 &&
         !qm__vm_set_speed(e->vm, speed, qm__engine_call(e, deadline), error))
         return false;
-    if (speed == 0 && e->link != NULL) /* it may have ended already */
+    if (speed == 0 && e->migration.link != NULL) /* it may have ended already */
         (void) qm__vm_set_speed(e->vm, 0, qm__engine_call(e, deadline), NULL);
     return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
-                          held, qm__engine_call(e, deadline), &e->live, error);
+                          held, qm__engine_call(e, deadline), &e->save.live,
+                          error);
 }
 
 bool
 qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
                    GError **error)
 {
-    qm_job *job = e->hints != NULL ? qm__hints_job(e->hints) : NULL;
+    qm_job *job =
+        e->migration.hints != NULL ? qm__hints_job(e->migration.hints) : NULL;
     qm_live_view view;
 
     qm__speed_limit_update(e);
-    qm__live_look(e->live, &view);
+    qm__live_look(e->save.live, &view);
     if (view.changes != *changes)
         qm__engine_report(e, "live", "%s", view.text);
     *changes = view.changes;
@@ -157,11 +162,11 @@ qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
 char *
 qm__transport_cause(const qm_engine *e, const char *text)
 {
-    const char *limited = e->limit.until != 0 ? "; bandwidth limited" : "";
+    const char *limited = e->save.limit.until != 0 ? "; bandwidth limited" : "";
     qm_live_view view = {0};
 
-    if (e->live != NULL)
-        qm__live_look(e->live, &view);
+    if (e->save.live != NULL)
+        qm__live_look(e->save.live, &view);
     return view.throttle > 0
                ? g_strdup_printf("%s%s%s%u %%", text, limited,
                                  QM_CAUSE_THROTTLED, view.throttle)

@@ -21,7 +21,7 @@ struct qm_transport {
     /* Source: has the destination agreed to it?  NULL: it need not.  Else there
      * is a fallback. */
     bool (*accepted)(qm_engine *e, GError **error);
-    /* Source: can the VM migrate to @target this way?  Sets e->copy, and
+    /* Source: can the VM migrate to @target this way?  Sets e->save.copy, and
      * changes nothing. */
     bool (*choose)(qm_engine *e, const qm_node *target, GError **error);
     /* Source: from SAVING to the commit.  @error is not NULL.  After a failure
@@ -56,12 +56,13 @@ bool qm__transport_not_ready(qm_engine *e, const char *what, GError **error);
 const qm_job *qm__transport_follower(const qm_engine *e, int64_t *ret_age);
 /* Before libvirt's job begins, if the guest is to run meanwhile. */
 bool qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error);
-/* Once that job has begun: sets its speed, and starts e->live, perhaps @held.
+/* Once that job has begun: sets its speed, and starts e->save.live, perhaps
+ * @held.
  * @slow: bytes/s, if it is to begin slowly; else 0. */
 bool qm__transport_steer(qm_engine *e, bool held, uint64_t slow,
                          int64_t deadline, GError **error);
-/* Logs what e->live has done since *@changes, and updates the hints. CANCELLED:
- * it cannot meet downtime_limit, and must not pause the guest. */
+/* Logs what e->save.live has done since *@changes, and updates the hints.
+ * CANCELLED: it cannot meet downtime_limit, and must not pause the guest. */
 bool qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
                         GError **error);
 /* @text for the history, with the bandwidth limit and the throttle if there

@@ -168,11 +168,11 @@ is_outage(qm_engine *e, const GError *failure)
     g_autoptr(GError) why = NULL;
     uint64_t version;
 
-    if (e->unmounted || e->locked_out)
+    if (e->unmounted || e->start.locked_out)
         return true;
     if (!may_be_outage(e, failure))
         return false;
-    if (e->storage_failed || qm__is_lost(failure) ||
+    if (e->start.storage_failed || qm__is_lost(failure) ||
         may_have_hung_in_qemu(e, failure))
         return true;
     return e->vault != NULL && e->vm != NULL &&

@@ -67,7 +67,8 @@ may_fail_start(qm_engine *e)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    return e->scheduled && e->job != QM_JOB_QUEUED_START && qm__daemon_runs() &&
+    return e->scheduled && e->job.kind != QM_JOB_QUEUED_START &&
+           qm__daemon_runs() &&
            qm__cib_load(qm__engine_call(e, e->t.work), &cib, NULL) &&
            qm__start_may_be_retried(cib, e->resource) &&
            qm__cib_meta(cib, qm__cib_primitive(cib, e->resource),

@@ -80,19 +80,19 @@ qm__engine_record_end(qm_engine *e, const qm_record *before,
     bool ran =
         before->state == QM_STATE_RUNNING || before->state == QM_STATE_SAVING;
 
-    if ((!e->scheduled && !e->precopy) || !had_memory(before) ||
+    if ((!e->scheduled && !e->migration.precopy) || !had_memory(before) ||
         (!boot && d->next.state != QM_STATE_OFF) ||
         is_failed_boot(e, before, d) || was_stopped_blind(e, before))
         return;
     if (!ran || qm_lifecycle_owner(before, self, false) != QM_OWNER_SELF) {
-        e->failed_over = ran && before->owner.id != self->id;
+        e->start.failed_over = ran && before->owner.id != self->id;
         (void) qm__ev_post(QM_EV_VM_LOST, e->resource,
                            ran ? before->owner.name : NULL,
                            ran ? NULL : "its memory could not be restored");
         return;
     }
     /* A start in the background finds the record of its first attempt. */
-    if (boot ? e->job == QM_JOB_QUEUED_START : was_wanted(e))
+    if (boot ? e->job.kind == QM_JOB_QUEUED_START : was_wanted(e))
         return;
     qm__crash_loop_count(e, before);
     (void) qm__ev_post(QM_EV_VM_CRASHED, e->resource, self->name,
@@ -105,6 +105,6 @@ qm__engine_record_boot(const qm_engine *e)
 {
     if (e->scheduled)
         (void) qm__ev_post(
-            e->failed_over ? QM_EV_VM_FAILED_OVER : QM_EV_VM_BOOTED,
+            e->start.failed_over ? QM_EV_VM_FAILED_OVER : QM_EV_VM_BOOTED,
             e->resource, qm__cluster_self(e->cluster)->name, NULL);
 }

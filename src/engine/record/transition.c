@@ -59,7 +59,7 @@ see_domain(qm_engine *e, qm_event event, qm_domain *ret_domain, GError **error)
 {
     qm_vm_state state;
 
-    if (e->early != NULL) { /* ours, and libvirt would keep us waiting */
+    if (e->start.early != NULL) { /* ours, and libvirt would keep us waiting */
         *ret_domain = QM_DOMAIN_NONE;
         return true;
     }

@@ -83,15 +83,14 @@ await_file(qm_engine *e, const char *path, GError **error)
                 "%s is still locked by a failed node or another process; "
                 "shorten the file server's lease, or stop that process",
                 path);
-        if (!qm__engine_may_continue(e, error))
-            return false;
         if (!waited)
             qm__engine_report(e, "disks",
                               "%s is locked: waiting until its file server "
                               "releases a failed node's locks",
                               path);
         waited = true;
-        g_usleep(LOOK_AGAIN);
+        if (qm__job_wait(e, LOOK_AGAIN, INT64_MAX, error) != QM_WAIT_DONE)
+            return false;
     }
     return false;
 }

@@ -44,7 +44,7 @@ wait_for_disk(qm_engine *e, const qm_disk *disk, qm_patience *patience,
     bool again = qm__patience_again(patience, why);
 
     if (!again) {
-        e->storage_failed = true;
+        e->start.storage_failed = true;
         return qm__propagate(error, &why);
     }
     if (why->code != before)

@@ -130,7 +130,7 @@ run_job(job *j, job_step *step, bool patient, GError **error)
             continue;
         if (patient && qm__patience_again(&patience, why))
             continue;
-        j->e->storage_failed |= patient && why->code == QM_ERROR_TIMEOUT;
+        j->e->start.storage_failed |= patient && why->code == QM_ERROR_TIMEOUT;
         g_propagate_prefixed_error(error, g_steal_pointer(&why),
                                    "disk %s: ", j->layer->target);
         return false;

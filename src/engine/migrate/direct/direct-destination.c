@@ -51,9 +51,9 @@ before_begin(const arrival *a, GError **error)
     const qm_job *source;
     int64_t age;
 
-    if (!qm__hints_check(a->e->hints, error))
+    if (!qm__hints_check(a->e->migration.hints, error))
         return ABORTED;
-    source = qm__hints_other(a->e->hints, &age);
+    source = qm__hints_other(a->e->migration.hints, &age);
     if (qm__passed(a->begin_by) || (source != NULL && !source->direct))
         return because(ABORTED, "the source has not begun a direct migration",
                        error);
@@ -90,8 +90,9 @@ look(const arrival *a, GError **error)
         return because(ABORTED, "the source has used the vault", error);
     if (a->arrived_at != 0 && qm__now() - a->arrived_at < COMMIT_SOON)
         return PENDING;
-    (void) qm__hints_check(e->hints, NULL); /* only the record counts now */
-    qm__hints_progress(e->hints);
+    (void) qm__hints_check(e->migration.hints,
+                           NULL); /* only the record counts now */
+    qm__hints_progress(e->migration.hints);
     if (qm__cluster_is_member(e->cluster, a->offer->source, &member, NULL) &&
         !member)
         return because(UNKNOWN, "the source has left the cluster", error);
@@ -129,7 +130,7 @@ await_outcome(arrival *a, qm_virt_migration *incoming, GError **error)
         if (state.arrived && a->arrived_at == 0) {
             qm__urgent_begin();
             a->arrived_at = qm__now();
-            qm__hints_soon(a->e->hints, QM_PHASE_LOADED);
+            qm__hints_soon(a->e->migration.hints, QM_PHASE_LOADED);
             QM_CRASH_POINT("arrived");
             /* The commit cannot come sooner, and polling would delay it. */
             qm__vm_await_incoming(a->e->vm, a->arrived_at + COMMIT_SOON);
@@ -147,7 +148,7 @@ take_over(const arrival *a, GError **error)
     qm_engine *e = a->e;
     qm_switchover_guest guest;
 
-    qm__hints_soon(e->hints, QM_PHASE_TAKEOVER);
+    qm__hints_soon(e->migration.hints, QM_PHASE_TAKEOVER);
     qm__job_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (!qm__engine_mark(e, error) ||
         !qm__switchover_see_guest(e, &guest, error))

@@ -18,6 +18,7 @@
 #include "domain/edit/netmap.h"
 #include "domain/edit/tpm.h"
 #include "engine/give-way.h"
+#include "virt/qemu-log.h"
 #include "engine/access/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "switchover.h"
@@ -145,7 +146,7 @@ open_link(qm_engine *e, const qm_node *target, GError **error)
                          qm__engine_call(e, e->t.work), &link->here, error) &&
         qm__bounded("reading the VM's XML", read_domain, link, clear_link,
                     qm__engine_call(e, e->t.work), error)) {
-        e->link = link;
+        e->migration.link = link;
         return true;
     }
     g_atomic_rc_box_release_full(link, clear_link);
@@ -158,11 +159,12 @@ open_link(qm_engine *e, const qm_node *target, GError **error)
 static bool
 adapt_xml(qm_engine *e, const qm_node *target, GError **error)
 {
-    char **xml = &e->link->xml_there, *next = NULL;
+    char **xml = &e->migration.link->xml_there, *next = NULL;
     g_autoptr(qm_netmap) map = NULL;
 
     if (!qm__netmap_parse(e->params.network_map, &map, error) ||
-        !qm__netmap_apply(map, target->name, e->link->xml, xml, error) ||
+        !qm__netmap_apply(map, target->name, e->migration.link->xml, xml,
+                          error) ||
         !qm__tpm_keep_text(*xml, &next, error))
         return false;
     qm__take_edited_xml(xml, g_steal_pointer(&next));
@@ -206,7 +208,8 @@ static bool
 can_use_vault(const qm_engine *e)
 {
     return e->params.mode != QM_MODE_DIRECT &&
-           qm_vault_get_info(e->vault)->image_capacity >= e->link->resident;
+           qm_vault_get_info(e->vault)->image_capacity >=
+               e->migration.link->resident;
 }
 
 static bool
@@ -219,8 +222,8 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         (why != NULL && !qm__transport_may_pause(e, why, error)) ||
         !open_link(e, target, error) || !adapt_xml(e, target, error))
         return false;
-    link = e->link;
-    e->copy = why == NULL ? QM_COPY_LIVE : QM_COPY_PAUSED;
+    link = e->migration.link;
+    e->save.copy = why == NULL ? QM_COPY_LIVE : QM_COPY_PAUSED;
     link->address =
         qm__migration_address(e->params.migration_address, target->name);
     link->options = (qm_migrate_options){
@@ -259,7 +262,7 @@ typedef struct {
 static bool
 look_at_copy(migration *m, GError **error)
 {
-    qm_job *job = qm__hints_job(m->e->hints);
+    qm_job *job = qm__hints_job(m->e->migration.hints);
     qm_live_view view;
 
     if (!qm__transport_look(m->e, &m->changes, &view, error))
@@ -273,7 +276,7 @@ look_at_copy(migration *m, GError **error)
     job->rate = view.progress.rate;
     if (view.progress.total > 0)
         job->total = m->sent + view.progress.remaining;
-    qm__hints_progress(m->e->hints);
+    qm__hints_progress(m->e->migration.hints);
     if (m->sent_at == 0 || qm__now() - m->sent_at < STALLED)
         return true;
     m->lost = true;
@@ -292,11 +295,12 @@ check_destination(const migration *m, GError **error)
     int64_t age;
 
     return m->state.paused_at != 0 ||
-           qm__hints_other(m->e->hints, &age) == NULL || age <= SILENT ||
+           qm__hints_other(m->e->migration.hints, &age) == NULL ||
+           age <= SILENT ||
            qm__fail(error, QM_ERROR_CANCELLED,
                     "%s has not responded for %d s; check its storage and its "
                     "quickmigd",
-                    qm__hints_job(m->e->hints)->target_name,
+                    qm__hints_job(m->e->migration.hints)->target_name,
                     (int) (age / QM_S));
 }
 
@@ -305,8 +309,10 @@ look(migration *m, GError **error)
 {
     qm_engine *e = m->e;
 
-    if (!qm__hints_check(e->hints, error) || !look_at_copy(m, error) ||
-        !qm__virt_migration_may_send(&e->link->options, m->sent, error) ||
+    if (!qm__hints_check(e->migration.hints, error) ||
+        !look_at_copy(m, error) ||
+        !qm__virt_migration_may_send(&e->migration.link->options, m->sent,
+                                     error) ||
         !check_destination(m, error))
         return false;
     if (qm__passed(m->deadline)) {
@@ -320,27 +326,27 @@ look(migration *m, GError **error)
     m->next_around = qm__deadline_in(AROUND_EVERY);
     if (m->state.paused_at == 0)
         qm__firmware_watch(e);
-    return qm__migration_may_continue(e, error);
+    return qm__job_may_continue(e, error);
 }
 
 static void
 on_pause(migration *m)
 {
     qm__urgent_begin();
-    if (m->e->copy == QM_COPY_LIVE && m->sent > 0) {
+    if (m->e->save.copy == QM_COPY_LIVE && m->sent > 0) {
         m->quiet_until = m->state.paused_at + QUIET;
-        qm__live_quiet(m->e->live, m->quiet_until);
+        qm__live_quiet(m->e->save.live, m->quiet_until);
     }
     if (m->e->paused_at == 0)
         m->e->paused_at = m->state.paused_at;
-    qm__hints_soon(m->e->hints, QM_PHASE_PAUSED);
+    qm__hints_soon(m->e->migration.hints, QM_PHASE_PAUSED);
 }
 
 /* Until the guest has left, or libvirt's call has returned. */
 static void
 follow(migration *m)
 {
-    qm_virt_migration *call = m->e->link->call;
+    qm_virt_migration *call = m->e->migration.link->call;
 
     while (!m->state.left && !m->state.done && !qm__passed(m->e->t.end)) {
         int64_t until = qm__deadline_in(LOOK_EVERY);
@@ -349,14 +355,14 @@ follow(migration *m)
         if (m->state.paused_at != 0)
             on_pause(m);
         if (m->state.arrived) {
-            qm__live_ended(m->e->live);
+            qm__live_ended(m->e->save.live);
             QM_CRASH_POINT("arrived");
         }
         if (!qm__passed(MAX(until, m->quiet_until)) || m->state.arrived)
             continue;
         if ((m->abort != NULL || !look(m, &m->abort)) &&
             qm__passed(m->next_abort)) {
-            qm__live_ended(m->e->live);
+            qm__live_ended(m->e->save.live);
             m->lost = m->lost || !qm__cluster_still_whole(m->e->cluster, NULL);
             qm__virt_migration_abort(call, m->lost);
             m->next_abort = qm__deadline_in(ABORT_EVERY);
@@ -370,7 +376,7 @@ follow(migration *m)
 static bool
 has_left(migration *m)
 {
-    qm_link *link = m->e->link;
+    qm_link *link = m->e->migration.link;
 
     if (m->state.left && !m->state.done && !m->resets &&
         virConnectIsAlive(link->there) == 1)
@@ -398,8 +404,8 @@ fail(migration *m, GError **error)
     /* libvirt's message may then be about a step of its cleanup. */
     if (!m->state.arrived && qm__vm_started(qm__engine_uuid(e)) == 0)
         g_prefix_error(error,
-                       "QEMU has exited on the source; see "
-                       "/var/log/libvirt/qemu/%s.log: ",
+                       "QEMU has exited on the source; see " QM_QEMU_LOG_DIR
+                       "/%s.log: ",
                        qm_vault_get_info(e->vault)->name);
     return false;
 }
@@ -411,22 +417,22 @@ commit(migration *m, int64_t began, GError **error)
     g_autofree char *to =
         g_strconcat("memory sent to ", e->record.target.name, NULL);
     g_autofree char *cause = qm__transport_cause(e, to);
-    qm_job *job = qm__hints_job(e->hints);
+    qm_job *job = qm__hints_job(e->migration.hints);
     qm_figures figures = {.cause = cause, .duration_us = qm__now() - began};
     qm_live_view view;
 
     QM_CRASH_POINT("left");
     /* libvirt spares only the file systems that it knows to be shared. */
     if (m->resets)
-        qm__secret_free(qm__files_claim(e, e->link->xml));
+        qm__secret_free(qm__files_claim(e, e->migration.link->xml));
     /* libvirt forgets its final figures with the domain. */
-    qm__live_look(e->live, &view);
+    qm__live_look(e->save.live, &view);
     figures.bytes = MAX(m->sent, view.progress.processed);
     if (!qm__switchover_commit(e, &figures, error))
         return false;
     job->bytes = figures.bytes;
     job->pause_ms = (uint32_t) (figures.pause_us / QM_MS);
-    qm__hints_soon(e->hints, QM_PHASE_COMMITTED);
+    qm__hints_soon(e->migration.hints, QM_PHASE_COMMITTED);
     qm__engine_report(e, "sent", "%" PRIu64 " bytes in %" PRIi64 " ms",
                       figures.bytes, figures.duration_us / QM_MS);
     return true;
@@ -449,7 +455,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     migration m = {.e = e,
                    .deadline = deadline,
                    .resets = !qm__files_survive_migration(e)};
-    qm_link *link = e->link;
+    qm_link *link = e->migration.link;
     int64_t began = qm__now();
     bool ok;
 
@@ -472,7 +478,7 @@ static bool
 target_accepts(qm_engine *e, GError **error)
 {
     int64_t age;
-    const qm_job *target = qm__hints_other(e->hints, &age);
+    const qm_job *target = qm__hints_other(e->migration.hints, &age);
 
     if (target != NULL && target->direct && target->phase == QM_PHASE_READY)
         return true;

@@ -168,9 +168,10 @@ qm__switchover_take_over(qm_engine *e, GError **error)
     qm__switchover_end(qm__engine_uuid(e));
     qm__engine_pause_ended(e);
     qm__firmware_resumed(e);
-    e->restored = true;
-    if (e->hints != NULL)
-        qm__hints_job(e->hints)->pause_ms = (uint32_t) (pause / QM_MS);
+    e->start.restored = true;
+    if (e->migration.hints != NULL)
+        qm__hints_job(e->migration.hints)->pause_ms =
+            (uint32_t) (pause / QM_MS);
     if (!e->record.suspended)
         qm__engine_report(e, "resume", "guest runs, paused for %" PRIi64 " ms",
                           pause / QM_MS);

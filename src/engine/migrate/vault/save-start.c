@@ -24,10 +24,12 @@
 #include "virt/vm-load.h"
 #include "image/stream-head.h"
 #include "save-start.h"
+#include "engine/migrate/queue-wait.h"
 #include "engine/migrate/transport.h"
 #include "engine/job-record.h"
 
 #define BREAK_MS     1000 /* until QEMU notices a broken stream */
+#define ASKED_MS     10
 #define POLL_MS      50
 #define LOAD_AT_MOST (15 * QM_S)          /* libvirt gives a failed QEMU 10 s */
 #define SMALL        (UINT64_C(32) << 20) /* bytes in use */
@@ -109,7 +111,7 @@ edit_xml(void *engine, const char *xml, char **ret_xml, GError **error)
 {
     qm_engine *e = engine;
 
-    if (e->adopted || e->sources->ungated[0] != NULL ||
+    if (e->save.adopted || e->sources->ungated[0] != NULL ||
         qm__disk_move_has_links(e))
         return qm__engine_add_gates(e, xml, ret_xml, error);
     *ret_xml = g_strdup(xml);
@@ -182,9 +184,10 @@ destination_stage(const qm_engine *e)
 static bool
 wait_a_moment(qm_save *s, GError **error)
 {
-    struct pollfd p = {.fd = qm__hints_fd(s->e->hints), .events = POLLIN};
+    struct pollfd p = {.fd = qm__hints_fd(s->e->migration.hints),
+                       .events = POLLIN};
 
-    (void) poll(&p, 1, POLL_MS);
+    (void) poll(&p, 1, s->e->migration.asked_at != 0 ? ASKED_MS : POLL_MS);
     return keep_running(s, error) && s->keep_going(s->opaque, error);
 }
 
@@ -206,7 +209,7 @@ qm__save_check_overlap(qm_save *s, bool last, GError **error)
 
     if (stage == QM_QEMU_UNREPORTED || s->primed)
         return true;
-    job = qm__hints_job(e->hints);
+    job = qm__hints_job(e->migration.hints);
     if (stage == QM_QEMU_LOADING) {
         qm__engine_report(e, "target", "QEMU has started on %s",
                           job->target_name);
@@ -239,10 +242,10 @@ await_qemu(qm_save *s, bool live, GError **error)
 static bool
 await_pacemaker(qm_save *s, GError **error)
 {
-    if (!s->e->precopy || (s->job != NULL && !qm__save_is_small(s)))
+    if (!s->e->migration.precopy || (s->job != NULL && !qm__save_is_small(s)))
         return true;
-    qm__hints_phase(s->e->hints, QM_PHASE_WAIT, NULL);
-    while (!qm__job_is_asked(qm__engine_uuid(s->e), QM_SLOT_GUEST, NULL))
+    qm__hints_phase(s->e->migration.hints, QM_PHASE_WAIT, NULL);
+    while (!qm__precopy_may_finish(s->e))
         if (!wait_a_moment(s, error))
             return false;
     return true;
@@ -256,7 +259,7 @@ check_same_head(const qm_save *s, const GByteArray *first, GError **error)
         memcmp(first->data + QM_SAVE_HEADER, s->head->data + QM_SAVE_HEADER,
                first->len - QM_SAVE_HEADER) == 0)
         return true;
-    s->e->ran_on = true; /* so it is tried again */
+    s->e->save.ran_on = true; /* so it is tried again */
     return qm__fail(error, QM_ERROR_REFUSED,
                     "the domain changed while the destination was starting");
 }
@@ -272,17 +275,18 @@ qm__save_await_load(qm_save *s, GError **error)
 
     if (!s->foreign)
         return true;
-    qm__hints_job(e->hints)->bytes = qm__image_written(s->writer);
-    qm__hints_phase(e->hints, QM_PHASE_LOADED, NULL);
-    while (qm__hints_check(e->hints, error)) {
-        struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+    qm__hints_job(e->migration.hints)->bytes = qm__image_written(s->writer);
+    qm__hints_phase(e->migration.hints, QM_PHASE_LOADED, NULL);
+    while (qm__hints_check(e->migration.hints, error)) {
+        struct pollfd p = {.fd = qm__hints_fd(e->migration.hints),
+                           .events = POLLIN};
 
         if (qm__transport_follower(e, &age) == NULL)
             return true;
         if (qm__passed(until))
             return qm__transport_not_ready(e, "it has not loaded the state",
                                            error);
-        if (e->precopy)
+        if (e->migration.precopy)
             qm__job_busy(qm__engine_uuid(e), 2 * LOAD_AT_MOST);
         (void) poll(&p, 1, POLL_MS);
     }
@@ -306,7 +310,7 @@ bool
 qm__save_start(qm_save *s, GError **error)
 {
     qm_engine *e = s->e;
-    bool live = e->copy != QM_COPY_PAUSED;
+    bool live = e->save.copy != QM_COPY_PAUSED;
     g_autoptr(GByteArray) head = NULL;
 
     s->touched = UINT64_MAX;

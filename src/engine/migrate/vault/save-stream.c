@@ -21,6 +21,7 @@
 #include "base/urgent.h"
 #include "image/image-crew.h"
 #include "image/stream.h"
+#include "engine/migrate/queue-wait.h"
 #include "engine/migrate/transport.h"
 #include "save-start.h"
 #include "engine/give-way.h"
@@ -55,7 +56,6 @@ typedef struct {
     qm_engine *e;
     qm_image_writer *w;
     qm_save *save;
-    bool move;
     int64_t began;     /* of the copy */
     uint64_t sent;     /* bytes before compression */
     uint64_t zeros;    /* bytes of this pass that were never touched */
@@ -77,12 +77,10 @@ typedef struct {
 static bool
 look_at_cluster(watch *w, GError **error)
 {
-    if (!w->move)
-        return qm__engine_may_continue(w->e, error);
     if (!qm__passed(w->next_look))
         return true;
     w->next_look = qm__deadline_in(LOOK_AROUND);
-    return qm__migration_may_continue(w->e, error);
+    return qm__job_may_continue(w->e, error);
 }
 
 /* Bytes of this pass.  QEMU's figure includes zeros, which take no time. */
@@ -104,11 +102,12 @@ look_at_live(watch *w, qm_job *job, GError **error)
     uint64_t written = qm__image_written(w->w);
     qm_live_view view;
 
-    qm__live_set_room(w->e->live, capacity > written ? capacity - written : 0);
+    qm__live_set_room(w->e->save.live,
+                      capacity > written ? capacity - written : 0);
     if (!qm__transport_look(w->e, &w->changes, &view, error))
         return false;
     /* QEMU suspends a guest only while its stream goes on. */
-    if (w->e->copy == QM_COPY_ONCE && view.progress.iteration > 1)
+    if (w->e->save.copy == QM_COPY_ONCE && view.progress.iteration > 1)
         w->suspending = true;
     if (job == NULL)
         return true;
@@ -146,8 +145,9 @@ slow_down(watch *w, const qm_job *job, const qm_job *target)
 {
     uint64_t left = qm__pace_left(&w->pace, qm__image_written(w->w)), speed;
 
-    if (w->slow || w->pace.left == 0 || (w->e->precopy && !w->asked) ||
-        w->e->copy != QM_COPY_LIVE || target == NULL ||
+    if (w->slow || w->pace.left == 0 ||
+        (w->e->migration.precopy && !w->asked) ||
+        w->e->save.copy != QM_COPY_LIVE || target == NULL ||
         !qm__pace_has_come(&w->pace, target->bytes))
         return;
     speed = qm__converge_slow(rate_of(w, w->sent), left + w->zeros,
@@ -155,7 +155,7 @@ slow_down(watch *w, const qm_job *job, const qm_job *target)
     if (speed == 0)
         return;
     w->slow = true;
-    qm__live_slow_down(w->e->live, speed);
+    qm__live_slow_down(w->e->save.live, speed);
 }
 
 /* A target that follows, or is about to. */
@@ -211,8 +211,9 @@ check_follower(watch *w, GError **error)
     int64_t delay = delay_of_follower(w);
     bool late = delay > FOLLOWER_LATE;
 
-    if (e->live != NULL) {
-        qm__live_hold(e->live, late || w->gentle || (e->precopy && !w->asked));
+    if (e->save.live != NULL) {
+        qm__live_hold(e->save.live,
+                      late || w->gentle || (e->migration.precopy && !w->asked));
         if (late && qm__passed(w->next_look) && qm__save_has_paused(w->save))
             w->suspending = true;
     }
@@ -230,7 +231,7 @@ static void
 go_first(const watch *w, const qm_job *target)
 {
     uint64_t left = qm__pace_left(&w->pace, qm__image_written(w->w));
-    bool waits = w->e->precopy && !w->asked;
+    bool waits = w->e->migration.precopy && !w->asked;
 
     if (target == NULL || waits ||
         (w->pace.left == 0 && w->e->paused_at == 0)) /* not known */
@@ -255,28 +256,26 @@ suspend_for_room(watch *w)
     if (target != NULL && qm__pace_is_cold(&w->pace, target->bytes))
         return;
     w->suspending = true;
-    qm__live_suspend(w->e->live);
+    qm__live_suspend(w->e->save.live);
 }
 
 static bool
 keep_going(void *opaque, GError **error)
 {
     watch *w = opaque;
-    qm_hints *h = w->e->hints;
+    qm_hints *h = w->e->migration.hints;
     qm_job *job = h != NULL ? qm__hints_job(h) : NULL;
     g_autofree char *decision = qm__image_writer_decision(w->w);
 
     if (decision != NULL)
         qm__engine_report(w->e, "compress", "%s", decision);
-    if (w->e->precopy)
-        qm__job_alive(qm__engine_uuid(w->e));
     if (w->waiting == 0 && job != NULL && job->phase == QM_PHASE_WAIT)
         w->waiting = qm__now();
     if (w->waiting != 0 && !w->asked && qm__now() - w->waiting > WAIT_AT_MOST)
         return qm__fail(
             error, QM_ERROR_CANCELLED,
             "the memory is copied, but Pacemaker has not asked for the move");
-    if (w->e->live != NULL && !look_at_live(w, job, error))
+    if (w->e->save.live != NULL && !look_at_live(w, job, error))
         return false;
     if (h != NULL) {
         job->bytes = qm__image_landed(w->w);
@@ -300,23 +299,23 @@ is_waiting(watch *w)
     qm_live_view view;
     uint64_t hold_at;
 
-    if (!w->e->precopy || w->asked)
+    if (!w->e->migration.precopy || w->asked)
         return false;
-    w->asked = qm__job_is_asked(qm__engine_uuid(w->e), QM_SLOT_GUEST, NULL);
+    w->asked = qm__precopy_may_finish(w->e);
     if (w->asked) {
         QM_CRASH_POINT("precopy-asked");
         qm__job_enter(w->e, QM_JOB_PRECOPY_AWAITED);
     }
     if (w->asked || w->waiting != 0)
         return !w->asked;
-    qm__live_look(w->e->live, &view);
+    qm__live_look(w->e->save.live, &view);
     hold_at = MAX(HOLD_AT, view.progress.rate / HOLD_EARLIER);
     if (!view.progress.active || view.progress.total == 0 ||
         (left_to_send(w, &view.progress) > hold_at &&
          view.progress.iteration <= 1))
         return false;
     w->waiting = qm__now();
-    qm__hints_phase(w->e->hints, QM_PHASE_WAIT, NULL);
+    qm__hints_phase(w->e->migration.hints, QM_PHASE_WAIT, NULL);
     QM_CRASH_POINT("precopy-waits");
     qm__engine_report(w->e, "precopy",
                       "%" PRIu64 " bytes copied, waiting for "
@@ -332,13 +331,13 @@ pace(watch *w, const qm_job *target)
                         .landed = qm__image_landed(w->w),
                         .followed = target->bytes,
                         .slow = w->slow,
-                        .rate = qm__hints_job(w->e->hints)->rate};
+                        .rate = qm__hints_job(w->e->migration.hints)->rate};
     bool mark;
     qm_pace_verdict verdict = qm__pace(&w->pace, &s, &mark);
 
     if (mark) {
-        qm__hints_job(w->e->hints)->bytes = w->pace.mark;
-        qm__hints_tell(w->e->hints);
+        qm__hints_job(w->e->migration.hints)->bytes = w->pace.mark;
+        qm__hints_tell(w->e->migration.hints);
     }
     if (verdict == QM_PACE_GO || target->bytes != w->followed)
         w->stuck = 0;
@@ -356,9 +355,9 @@ bound(void *opaque, bool *ret_storage)
     qm_pace_verdict verdict;
     g_autoptr(GError) ignored = NULL; /* keep_going() will see it, too */
 
-    if (w->e->hints == NULL || w->e->paused_at != 0 || w->suspending)
+    if (w->e->migration.hints == NULL || w->e->paused_at != 0 || w->suspending)
         return UINT64_MAX;
-    (void) qm__hints_check(w->e->hints, &ignored);
+    (void) qm__hints_check(w->e->migration.hints, &ignored);
     if (is_waiting(w)) {
         w->stuck = 0;
         *ret_storage = false;
@@ -378,7 +377,7 @@ qm__engine_add_gates(void *engine, const char *xml, char **ret_xml,
 {
     const qm_engine *e = engine;
 
-    return e->adopted
+    return e->save.adopted
                ? qm__domxml_for_gates(xml, ret_xml, error)
                : qm__domxml_gate_direct(xml, e->dom, ret_xml, NULL, error);
 }
@@ -393,15 +392,16 @@ steer(watch *w, GError **error)
     uint64_t speed = MAX(s->touched / SMALL_SECONDS, SMALL_SPEED);
 
     w->gentle = qm__save_is_small(s) && !s->second;
-    if (!qm__transport_steer(e, w->gentle || e->precopy, w->gentle ? speed : 0,
-                             s->deadline, error))
+    if (!qm__transport_steer(e, w->gentle || e->migration.precopy,
+                             w->gentle ? speed : 0, s->deadline, error))
         return false;
     if (w->gentle)
-        qm__live_slow_down(e->live, speed);
+        qm__live_slow_down(e->save.live, speed);
     /* So that little is left to be made durable when the guest is paused. */
     qm__image_writer_flush_every(w->w, FLUSH_EVERY);
-    if (e->hints != NULL)
-        qm__image_writer_bound(w->w, bound, qm__hints_fd(e->hints), w);
+    if (e->migration.hints != NULL)
+        qm__image_writer_bound(w->w, bound, qm__hints_fd(e->migration.hints),
+                               w);
     return true;
 }
 
@@ -414,7 +414,7 @@ stream_out(watch *w, GError **error)
     /* Whoever asks libvirt about a job that is only beginning waits for it,
      * half a minute: so not before the header has come. */
     if (!qm__save_start(s, error) ||
-        (w->e->copy != QM_COPY_PAUSED && !steer(w, error)))
+        (w->e->save.copy != QM_COPY_PAUSED && !steer(w, error)))
         return false;
     w->began = qm__now();
     w->pace.warm = s->primed;
@@ -453,7 +453,7 @@ note_pause(qm_engine *e, int64_t ended)
 
     if (e->paused_at != 0)
         return;
-    qm__live_look(e->live, &view);
+    qm__live_look(e->save.live, &view);
     known = view.began != 0 && qm__vm_pause(e->vm, qm__deadline_in(PAUSE_KNOWN),
                                             &elapsed, &downtime);
     e->paused_at = known ? MIN(view.began + elapsed - downtime, ended) : ended;
@@ -471,10 +471,10 @@ await_asking(watch *w, GError **error)
 {
     int64_t until = qm__deadline_in(ASKED_AT_MOST);
 
-    if (!w->e->precopy || w->asked)
+    if (!w->e->migration.precopy || w->asked)
         return true;
     if (w->waiting == 0)
-        qm__hints_phase(w->e->hints, QM_PHASE_WAIT, NULL);
+        qm__hints_phase(w->e->migration.hints, QM_PHASE_WAIT, NULL);
     while (!qm__job_is_asked(qm__engine_uuid(w->e), QM_SLOT_GUEST, NULL)) {
         if (qm__passed(until))
             return qm__fail(
@@ -495,9 +495,9 @@ run_stream(qm_engine *e, watch *w, GError **error)
         return false;
     QM_CRASH_POINT("stream-ended");
     ended = qm__now();
-    if (e->live != NULL)
-        qm__live_ended(e->live);
-    if (e->precopy)
+    if (e->save.live != NULL)
+        qm__live_ended(e->save.live);
+    if (e->migration.precopy)
         qm__job_busy(qm__engine_uuid(e), END_AT_MOST);
     if (!await_asking(w, error) || !finish_image(w->save, error))
         return false;
@@ -513,20 +513,17 @@ allowance(const qm_engine *e)
     uint64_t capacity = qm_vault_get_info(e->vault)->image_capacity;
     uint64_t paused = e->dom->memory + e->dom->memory / HEADERS + DEVICES;
 
-    if (e->copy != QM_COPY_ONCE)
+    if (e->save.copy != QM_COPY_ONCE)
         return UINT64_MAX;
     return MAX(capacity > paused ? capacity - paused : 0, ALLOWANCE_MIN);
 }
 
 bool
-qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
-                  qm_image_writer **ret_writer, GError **error)
+qm__engine_stream(qm_engine *e, int64_t deadline, qm_image_writer **ret_writer,
+                  GError **error)
 {
     g_autoptr(qm_image_writer) writer = NULL;
-    watch w = {.e = e,
-               .move = target != NULL,
-               .began = qm__now(),
-               .allowance = allowance(e)};
+    watch w = {.e = e, .began = qm__now(), .allowance = allowance(e)};
     g_auto(qm_save) save = {
         .e = e, .deadline = deadline, .keep_going = keep_going, .opaque = &w};
 
@@ -541,7 +538,7 @@ qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
     w.save = &save;
     if (!qm__image_writer_encrypt(writer, e->image_key, error) ||
         !run_stream(e, &w, error)) {
-        e->failed_bytes = qm__image_written(writer);
+        e->save.failed_bytes = qm__image_written(writer);
         qm__save_abort(&save, error);
         return false;
     }
@@ -555,8 +552,8 @@ qm__engine_suspend(qm_engine *e, GError **error)
     if (!qm__vm_suspend(e->vm, qm__engine_call(e, e->t.work), error))
         return false;
     e->paused_at = qm__now();
-    if (e->hints != NULL)
-        qm__hints_phase(e->hints, QM_PHASE_PAUSED, NULL);
+    if (e->migration.hints != NULL)
+        qm__hints_phase(e->migration.hints, QM_PHASE_PAUSED, NULL);
     QM_CRASH_POINT("suspended");
     qm__engine_report(e, "suspend", "guest paused");
     return true;

@@ -29,7 +29,7 @@ choose(qm_engine *e, const qm_node *target, GError **error)
 {
     g_autofree char *why = NULL;
 
-    e->copy = QM_COPY_PAUSED;
+    e->save.copy = QM_COPY_PAUSED;
     if (!fits(e, error) || !qm__transport_may_run(e, &why, error))
         return false;
     if (why == NULL) {
@@ -38,14 +38,14 @@ choose(qm_engine *e, const qm_node *target, GError **error)
                   : qm__room_why_not_live(
                         qm_vault_get_info(e->vault)->image_capacity,
                         e->dom->memory);
-        e->copy = why == NULL ? QM_COPY_LIVE : QM_COPY_ONCE;
+        e->save.copy = why == NULL ? QM_COPY_LIVE : QM_COPY_ONCE;
     }
-    if (e->precopy && e->copy != QM_COPY_LIVE)
+    if (e->migration.precopy && e->save.copy != QM_COPY_LIVE)
         return qm__fail(error, QM_ERROR_REFUSED, "%s", why);
     if (why != NULL && !qm__transport_may_pause(e, why, error))
         return false;
     qm__engine_report(e, "mode", "%s%s%s",
-                      e->copy == QM_COPY_LIVE ? "live" : "quick",
+                      e->save.copy == QM_COPY_LIVE ? "live" : "quick",
                       why != NULL ? ": " : "", why != NULL ? why : "");
     return true;
 }
