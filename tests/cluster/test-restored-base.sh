@@ -47,6 +47,7 @@ create() { # NAME KIND
 restored_file() {
     say "--- the base is restored while the VM is off"
     cp -p "$BASE" "$BASE.backup"
+    eventually "the guest does not write" test "$BASE" -nt "$BASE.backup"
     snapshot s1
     on n1 quickmig poweroff web
     mv "$BASE.backup" "$BASE"
