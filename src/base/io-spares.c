@@ -84,7 +84,7 @@ greet(int socket)
 
     if (self < 0 || memory < 0 || ftruncate(memory, QM_IO_DATA_MAX) < 0 ||
         !qm__fds_send(socket, &byte, 1, (int[]){self, memory}, 2) ||
-        !is_readable(socket, ANSWER_MS) || recv(socket, &byte, 1, 0) != 1)
+        !is_readable(socket, ANSWER_MS) || read(socket, &byte, 1) != 1)
         return MAP_FAILED;
     return map(memory);
 }

@@ -36,6 +36,19 @@ def until(condition):
         yield condition
 
 
+def client_of(pid):
+    """The process that an I/O helper serves now, by its pidfd; or None."""
+    with open(f"/proc/{pid}/comm") as file:
+        if file.read() != "quickmig-io\n":
+            return None
+    for fd in os.listdir(f"/proc/{pid}/fd"):
+        if os.readlink(f"/proc/{pid}/fd/{fd}").endswith("[pidfd]"):
+            with open(f"/proc/{pid}/fdinfo/{fd}") as file:
+                client = int(file.read().partition("Pid:")[2].split()[0])
+                return client if client > 0 else None
+    return None
+
+
 def program_of(pid):
     """An action's name for the agent; the parent's name for a helper."""
     with open(f"/proc/{pid}/cmdline") as file:
@@ -119,8 +132,9 @@ class World:
             call.node, call.program = self.nodes[call.args[0]], "init"
             return True
         try:
-            call.node, call.program = self.callers.get(call.pid) or (
-                self.node_of(call.pid), program_of(call.pid))
+            pid = call.name.startswith("file.") and client_of(call.pid)
+            call.node, call.program = self.callers.get(pid or call.pid) or (
+                self.node_of(call.pid), program_of(pid or call.pid))
             if call.name == "tool":
                 call.file = open(f"/proc/{call.pid}/fd/{call.args.pop(0)}",
                                  "r+", errors="replace")
