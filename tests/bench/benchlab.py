@@ -196,6 +196,15 @@ class Lab:
                       check=False)
         return re.findall(r"is running on: *(\S+)", out)
 
+    def ssh_up(self, *nodes):
+        subprocess.run(
+            ["bash", "-ec", 'on() { "$0" exec "$@"; }; . "$1"; shift; '
+             'ssh_up "$@"', LAB, SRC / "tests/lab/ssh.sh", *nodes],
+            env=self.env, check=True)
+
+    def ssh_uri(self):
+        return f"qemu+ssh://%n/system?command={self.dir}/ssh"
+
     def settle(self, seconds=120, node="n3"):
         self.on(node, "crm_resource", "--wait",
                 f"--timeout={patient(seconds)}")

@@ -21,7 +21,7 @@ LONG = ("virtualdomain_brief",)
 # name: (guest, rate of every link, peers)
 CASES = {
     "m300_d0": (LabGuest(fill=300), None,
-                ("virtualdomain_parallel", *LUNS, *FILES)),
+                (*SHORT, *LUNS, *FILES, "files_defaults")),
     "m300_d50": (LabGuest(fill=300, dirty=50), None, (*SHORT, *LUNS)),
     "cache_1gbit": (FullCache(), "1gbit",
                     ("virtualdomain_live", *LONG, *LUNS)),

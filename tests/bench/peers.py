@@ -233,8 +233,20 @@ class QuickmigFilesDirect(QuickmigFiles):
     params = QuickmigDirect.params
 
 
+class QuickmigFilesDefaults(QuickmigFiles):
+    """Direct migration as its guide sets it up."""
+    key = "files_defaults"
+    label = "quickmig direct, defaults"
+    net = "cluster"
+
+    def define(self):
+        self.lab.ssh_up(*self.lab.nodes)
+        self.params = [f'migration_uri="{self.lab.ssh_uri()}"']
+        super().define()
+
+
 ALL = {peer.key: peer for peer in (
     VirtualDomainSnapshot, VirtualDomainLive, VirtualDomainParallel,
     VirtualDomainTuned, QuickmigQuick, QuickmigLive,
     QuickmigDirectory, QuickmigDirect, VirtualDomainBrief, QuickmigFiles,
-    QuickmigFilesDirect)}
+    QuickmigFilesDirect, QuickmigFilesDefaults)}

@@ -156,17 +156,13 @@ class ChaosLab(benchlab.Lab):
         next call, so migrations to it use the vault."""
         for node in self.nodes:
             if self.direct and not self.processes(node, rb"^sshd: /usr"):
-                subprocess.run(
-                    ["bash", "-ec", 'on() { "$0" exec "$@"; }; . "$1"; '
-                     'ssh_up "$2"', benchlab.LAB,
-                     benchlab.SRC / "tests/lab/ssh.sh", node],
-                    env=self.env, check=True)
+                self.ssh_up(node)
 
     def transport(self, vm):
         """The parameters that choose it."""
         if not self.direct:
             return f"mode={vm.mode}"
-        return f'migration_uri="qemu+ssh://%n/system?command={self.dir}/ssh"'
+        return f'migration_uri="{self.ssh_uri()}"'
 
     def direct_migrations(self):
         return sum(
