@@ -146,6 +146,23 @@ def pending_transition():
 
 
 @case
+def obvious_moves():
+    assert not apart(2).plan("obvious", "b", "n1")["obvious"]
+    c = vms(2, "x", placement_strategy="utilization")
+    c.primitive("a", memory=4, priority=10)
+    c.primitive("b", memory=4, target_role="Stopped")
+    c.constraint("location", "only-n2", rsc="b", node="n1", score="-INFINITY")
+    c.constraint("location", "x-n2", rsc="x", node="n1", score="-INFINITY")
+    cluster = running(c, a="n1", x="n2")
+    assert cluster.plan("obvious", "a", "n2")["obvious"]
+    # b is about to start in the capacity that the move would take.
+    cluster.tool("crm_resource", "-r", "b", "--meta", "-p", "target-role",
+                 "-v", "Started")
+    assert not cluster.plan("obvious", "a", "n2")["obvious"]
+    refuses(cluster.plan("move", "a", "n2"), "b", "stop", "capacity")
+
+
+@case
 def unmanaged():
     cluster = running(vms(2, "a"), a="n1")
     cluster.edit(lambda c: c.attributes("n1", maintenance="true"))

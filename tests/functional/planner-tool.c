@@ -5,7 +5,7 @@
  *
  *   planner-tool move VM [NODE] | drain NODE | undrain NODE [VM]... |
  *                balance | failure NODE | failover VM [NODE] |
- *                start VM | stop VM | reboot VM
+ *                start VM | stop VM | reboot VM | obvious VM NODE
  */
 #include "config.h"
 #include <stdio.h>
@@ -75,6 +75,16 @@ balance(qm_planner *p, JsonBuilder *b, GError **error)
 }
 
 static bool
+obvious(const qm_planner *p, const qm_move_query *query, JsonBuilder *b)
+{
+    g_autoptr(GArray) moves = g_array_new(FALSE, FALSE, sizeof *query);
+
+    g_array_append_vals(moves, query, 1);
+    cli_json_bool(b, "obvious", qm__moves_are_obvious(p->cib, moves, NULL));
+    return true;
+}
+
+static bool
 plan(qm_planner *p, char **args, JsonBuilder *b, GError **error)
 {
     g_autoptr(GPtrArray) effects = NULL;
@@ -87,6 +97,8 @@ plan(qm_planner *p, char **args, JsonBuilder *b, GError **error)
     if (g_str_has_suffix(args[0], "drain"))
         return node_plan(p, args, b, error);
     query.node = args[2];
+    if (strcmp(args[0], "obvious") == 0)
+        return obvious(p, &query, b);
     if (strcmp(args[0], "failure") == 0)
         ok = qm__plan_failure(p, args[1], &effects, error);
     else if (strcmp(args[0], "failover") == 0)

@@ -14,7 +14,9 @@
 #include "unit.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "engine/engine-private.h"
 #include "engine/job-record.h"
+#include "engine/migrate/queue-wait.h"
 
 static const uint8_t uuid[QM_UUID_LEN] = {1, 2, 3};
 #define DEADLINE INT64_C(123456789012)
@@ -163,6 +165,86 @@ test_a_busy_one_is_left(void **state)
     qm__job_alive(uuid);
     g_usleep(2 * QM_MS);
     assert_true(reap(QM_MS));
+    expect_killed(pid);
+}
+
+static int64_t fake_time;
+
+static int64_t
+fake_clock(void)
+{
+    return fake_time;
+}
+
+static time_t
+last_heard(void)
+{
+    g_autofree char *path = qm__vm_path(uuid, "worker");
+    struct stat st;
+
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_mtime;
+}
+
+/* By the heartbeat's file: is it within a minute of now? */
+static bool
+beats_after(int64_t time)
+{
+    fake_time += time;
+    qm__job_heartbeat();
+    return ABS(last_heard() - g_get_monotonic_time() / QM_S) < 60;
+}
+
+static void
+test_heartbeat(void **state)
+{
+    pid_t pid = start_job(QM_JOB_RECEIVE, NULL);
+
+    qm__set_clock(fake_clock);
+    qm__job_busy(uuid, 600 * QM_S);
+    assert_false(beats_after(700 * QM_S)); /* not for another process */
+    assert_true(reap(0));
+    expect_killed(pid);
+
+    assert_true(qm__job_register(uuid, QM_JOB_RECEIVE, NULL, NULL));
+    qm__job_busy(uuid, 600 * QM_S);
+    assert_false(beats_after(500 * QM_S));
+    assert_true(beats_after(200 * QM_S));
+    qm__job_expendable(uuid);
+    assert_false(beats_after(86400 * QM_S));
+    qm__job_unregister(uuid, QM_SLOT_GUEST);
+    qm__set_clock(NULL);
+}
+
+const uint8_t *__wrap_qm__engine_uuid(const qm_engine *e);
+
+const uint8_t *
+__wrap_qm__engine_uuid(const qm_engine *e)
+{
+    return uuid;
+}
+
+static void
+test_one_switchover_at_a_time(void **state)
+{
+    pid_t pid = start_job(QM_JOB_PRECOPY, "n2");
+    static qm_engine first, second, third;
+
+    assert_false(qm__precopy_may_finish(&first));
+    assert_int_equal(migrate(QM_SLOT_GUEST, "n2"), QM_RULE_FINISH);
+    fake_time = QM_S;
+    qm__set_clock(fake_clock);
+    assert_true(qm__precopy_may_finish(&first));
+    assert_false(qm__precopy_may_finish(&second));
+    assert_false(qm__precopy_may_finish(&third));
+    qm__precopy_end(&first);
+    assert_true(qm__precopy_may_finish(&second));
+    assert_false(qm__precopy_may_finish(&third));
+    fake_time += QM_S; /* the second one takes long */
+    assert_true(qm__precopy_may_finish(&third));
+    qm__precopy_end(&second);
+    qm__set_clock(NULL);
+    assert_true(reap(0));
     expect_killed(pid);
 }
 
@@ -324,6 +406,8 @@ main(void)
         cmocka_unit_test(test_one_that_goes_on_is_left),
         cmocka_unit_test(test_the_next_one_is_found),
         cmocka_unit_test(test_a_busy_one_is_left),
+        cmocka_unit_test(test_heartbeat),
+        cmocka_unit_test(test_one_switchover_at_a_time),
         cmocka_unit_test(test_another_process_is_left),
         cmocka_unit_test(test_asked_to_finish),
         cmocka_unit_test(test_another_purpose_is_killed),

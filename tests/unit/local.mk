@@ -289,7 +289,8 @@ tests_unit_turn_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/job_record_test
 TESTS += tests/unit/job_record_test
 tests_unit_job_record_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
-tests_unit_job_record_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=poll
+tests_unit_job_record_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=poll \
+	-Wl,--wrap=qm__engine_uuid
 
 check_PROGRAMS += tests/unit/url_parse_test
 TESTS += tests/unit/url_parse_test
