@@ -301,7 +301,10 @@ class Events:
         if self.lab.boot_of(node) == boot and self.lab.init_of(node):
             self.lab.lab("libvirtd", node, "start", check=False)
 
-    stop_libvirtd = kill_libvirtd
+    def stop_libvirtd(self, node, for_):
+        if self.lab.old and node == "n2":   # before 0.5.0, a stop fails then
+            self.hits.append((time.time(), node))
+        self.kill_libvirtd(node, for_)
 
     def freeze_libvirtd(self, node, for_):
         return self.still(node, rb"^\S*libvirtd -d", for_)
