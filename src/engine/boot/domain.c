@@ -16,8 +16,9 @@
 #include "engine/outage/share-outage.h"
 #include "engine/access/file/file-owners.h"
 
-#define PATIENCE (2 * QM_S) /* with libvirt's destroying */
-#define AGAIN    QM_S
+#define PATIENCE  (2 * QM_S) /* with libvirt's destroying */
+#define EXIT_POLL (50 * QM_MS)
+#define AGAIN     QM_S
 
 bool
 qm__engine_map_xml(qm_engine *e, const char *xml, char **ret_xml,
@@ -98,6 +99,15 @@ qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
     return true;
 }
 
+static void
+release_disks(qm_engine *e, int64_t deadline)
+{
+    QM_CRASH_POINT("destroyed");
+    qm__engine_pause_ended(e);
+    qm__disks_stop(e, qm__engine_call(e, deadline));
+    QM_CRASH_POINT("gates-ended");
+}
+
 bool
 qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
 {
@@ -111,10 +121,25 @@ qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
     qm__files_let_go(e, files);
     if (!ok)
         return false;
-    QM_CRASH_POINT("destroyed");
-    qm__engine_pause_ended(e);
-    qm__disks_stop(e, qm__engine_call(e, deadline));
-    QM_CRASH_POINT("gates-ended");
+    release_disks(e, deadline);
     qm__copy_remove(e, qm__engine_uuid(e), deadline);
     return true;
+}
+
+bool
+qm__engine_clear_without_libvirt(qm_engine *e, int64_t deadline)
+{
+    const uint8_t *uuid = qm__engine_uuid(e);
+    int64_t until = qm__engine_call(e, deadline);
+    bool runs = true;
+
+    if (!qm__uri_is_local(e->params.hypervisor))
+        return false;
+    (void) qm__vm_kill(uuid, QM_KILL_LEFTOVER); /* it may have ended */
+    while (qm__vm_has_process(uuid, &runs, NULL) && runs &&
+           qm__poll_again(EXIT_POLL, until))
+        ;
+    if (!runs)
+        release_disks(e, deadline);
+    return !runs;
 }

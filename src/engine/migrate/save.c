@@ -276,8 +276,8 @@ secure_files(qm_engine *e)
     qm__hints_tell(e->migration.hints);
 }
 
-/* Committed: a leftover here costs memory and is cleared by the stop that
- * follows; it is no reason to call the save a failure. */
+/* Committed: a leftover here costs memory, but is no reason to call the save a
+ * failure.  The stop that follows a migration finds it only through libvirt. */
 static void
 leave(qm_engine *e)
 {
@@ -290,7 +290,11 @@ leave(qm_engine *e)
     g_clear_pointer(&e->save.live, qm__live_free);
     g_clear_pointer(&e->migration.link, qm__link_free);
     if (!qm__engine_clear(e, e->t.end, &why))
-        qm__engine_report(e, "save", "cleanup failed: %s", why->message);
+        qm__engine_report(e, "save", "%s: %s",
+                          qm__engine_clear_without_libvirt(e, e->t.end)
+                              ? "QEMU was ended without libvirt"
+                              : "cleanup failed",
+                          why->message);
 }
 
 /* What has to be put right before a guest can be saved.  Gates that died, or
