@@ -72,6 +72,20 @@ log_lacks(const qm_inspection *in, const char *node, int64_t fenced_us)
     return fenced_us > MIN(lately, qm__ev_log_complete_since(in->log));
 }
 
+/* For a fencing that this reporter has not seen happen.  Another one may have
+ * recorded it by a different clock, and then also the node's return. */
+static bool
+has_returned_in_this_boot(const qm_inspection *in, const char *node)
+{
+    int64_t booted = qm__node_joined_at(node, qm__op_deadline(&context));
+
+    QM_EACH_IN (const qm_ev, ev, in->log)
+        if (ev->type == QM_EV_NODE_RETURNED && qm__same(ev->subject, node) &&
+            booted != 0 && ABS(ev->time_us - booted) <= ALERT)
+            return true;
+    return false;
+}
+
 /* Pacemaker's history ends with the last node, but the note survives that. */
 static int64_t
 noted_fencing(const char *node)
@@ -114,7 +128,9 @@ new_fencing(const qm_inspection *in, const char *node, int64_t left)
     (void) qm__fencing_history(node, qm__op_deadline(&context), &history,
                                NULL); /* or in the next round */
     fenced_us = MAX(fenced_us, history.last_us);
-    return log_lacks(in, node, fenced_us) ? fenced_us : hidden_us;
+    if (!log_lacks(in, node, fenced_us))
+        return hidden_us;
+    return left == 0 && has_returned_in_this_boot(in, node) ? 0 : fenced_us;
 }
 
 static void
@@ -399,7 +415,8 @@ qm__inspect_notes(void *inspection)
     QM_EACH (n, cib->nodes) {
         int64_t fenced = noted_fencing(n->name);
 
-        if (fenced < in->began_us && log_lacks(in, n->name, fenced))
+        if (fenced < in->began_us && log_lacks(in, n->name, fenced) &&
+            !has_returned_in_this_boot(in, n->name))
             record_outage(in, n->name, 0, fenced);
     }
     qm__inspection_end(in);

@@ -238,6 +238,9 @@ class Steps:
         node = self.world.nodes[name]
         self.world.kernel.page.skew[node.id] = int(seconds)
 
+    def do_redate(self, name, seconds):
+        self.world.controller.fenced_at[name] += int(seconds)
+
     def do_nolock(self, name):
         node = self.world.nodes[name]
         node.has_locks = False
