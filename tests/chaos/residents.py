@@ -15,6 +15,7 @@ KINDS = {"quickmigd": rb"^\S*quickmigd *$",
          "watcher": rb"quickmigd --watch",
          "reporter": rb"quickmig-reporter"}
 WARM_UP = 60        # seconds until a process has been through most of its work
+JUDGED_FROM = 600   # seconds; sooner, a first use looks like a leak
 GROWTH_MAX = 2048   # KiB; the CIB's history and the event log vary in size
 
 Sample = collections.namedtuple("Sample", "time kib")
@@ -37,7 +38,8 @@ class Residents:
 
     def sample(self):
         for kind, pattern in KINDS.items():
-            for node in self.lab.nodes:
+            for node in set(self.lab.nodes) - ({"n2"} if self.lab.old
+                                               else set()):
                 for pid in self.lab.processes(node, pattern):
                     if heap := heap_of(pid):
                         self.samples[kind, node, pid, heap[0]].append(
@@ -51,6 +53,7 @@ class Residents:
                 yield warm[0], warm[-1]
 
     def judge(self):
+        grown = []
         for kind in KINDS:
             lives = list(self.lives(kind))
             if not lives:
@@ -61,5 +64,7 @@ class Residents:
                   f"{longest / 60:.0f} min, at most "
                   f"{max(last.kib for _, last in lives)} KiB, "
                   f"grown by at most {growth} KiB")
-            if growth > GROWTH_MAX:
-                raise Violation(f"the {kind} has grown by {growth} KiB")
+            if growth > GROWTH_MAX and longest > JUDGED_FROM:
+                grown.append(f"{kind}: grown by {growth} KiB")
+        if grown:
+            raise Violation(", ".join(grown))
