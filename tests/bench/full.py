@@ -227,13 +227,12 @@ class Quickmig(VirtualDomain):
 def measure_side(kind, count, rounds):
     with Lab(daemons=False) as lab:
         cluster = kind(lab, sorted(lab.nodes * (count // 3)), real=2)
-        guests_only = cluster.idle(0, IDLE / 6)["cpu"]
+        cluster.idle(0, IDLE / 6)       # the load to subtract from protect
         if kind is Quickmig:
             cluster.add_pool()
         samples = {"protect": [cluster.measure("protect")]}
         cluster.await_background_work()
         samples["idle"] = [cluster.measure("idle")]
-        samples["idle"][0]["cpu"] -= guests_only
         last = None
         for name in ("status", "crm_move", "move", "drain", "standby",
                      "failover") * rounds:
