@@ -18,7 +18,7 @@ bool qm__stop_await_disks(qm_engine *e, GError **error);
 bool qm__stop_lacks_libvirt(qm_engine *e);
 /* True: the stop has to fail, and @why is replaced. */
 bool qm__stop_postpone_for_failover(qm_engine *e, GError **why);
-/* The same, a few times at most.  For qm_engine.postpone. */
+/* The same, a few times at most.  For qm_job_state.postpone. */
 bool qm__stop_give_way(qm_engine *e, GError **why);
 /* After a save has failed with @error: postpones the stop if a file system is
  * full, or else waits for space.  True: save again. */

@@ -52,8 +52,9 @@ qm__data_job_displace(qm_engine *e)
     if (done != QM_RULE_YIELD)
         return done != QM_RULE_REFUSE;
     qm__engine_report(e, "backup", "cancelling it for the migration");
-    while (qm__data_job_is_locked(uuid) && !qm__passed(c.deadline))
-        g_usleep(POLL_EVERY);
+    while (qm__data_job_is_locked(uuid) &&
+           qm__poll_again(POLL_EVERY, c.deadline))
+        ;
     (void) qm__job_kill(uuid, QM_SLOT_DATA); /* if it is still there */
     return !qm__data_job_is_locked(uuid);
 }

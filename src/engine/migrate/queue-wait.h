@@ -20,7 +20,8 @@ void qm__engine_end_turn(qm_engine *e);
  * that are asked together switch over one after the other: side by side, each
  * would lengthen the others' downtime. */
 bool qm__precopy_may_finish(qm_engine *e);
-/* The guest runs on its destination, or here again. */
+/* The guest runs on its destination.  After a failure, closing the engine does
+ * this. */
 void qm__precopy_end(qm_engine *e);
 
 #endif
