@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <getopt.h>
+#include <malloc.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -211,6 +212,8 @@ serve(node *n)
         qm__error("%s", error->message);
         return EXIT_FAILURE;
     }
+    /* Threads come and go, and each would keep a heap of its own. */
+    (void) mallopt(M_ARENA_MAX, 1);
     n->loop = g_main_loop_new(NULL, FALSE);
     (void) signal(SIGPIPE, SIG_IGN);
     /* Inherited: it must not end a watcher that has just started. */

@@ -6,6 +6,7 @@
  * changes nothing in the cluster.
  */
 #include "config.h"
+#include <malloc.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -283,6 +284,7 @@ qm__reporter_main(void)
     if (!qm__lock_take(path, "the events", 0, &lock, NULL))
         return EXIT_SUCCESS;
     (void) signal(SIGPIPE, SIG_IGN);
+    (void) mallopt(M_ARENA_MAX, 1); /* as in quickmigd */
     openlog(QM_REPORTER_NAME, 0, LOG_DAEMON);
     if (!prepare(&r, &why)) {
         qm__warning("cannot record events: %s", why->message);
