@@ -15,7 +15,7 @@
 #define DETAIL_BYTES 600
 #define LATEST_US    (INT64_C(250000000000) * G_USEC_PER_SEC) /* a valid date */
 
-enum { ID, TIME, TYPE, SUBJECT, NODE, DETAIL, FIELDS };
+enum { ID, TIME, TYPE, SUBJECT, NODE, DETAIL, BOOT, FIELDS };
 
 #define ROW(type, name, topic, level, ...)                                     \
     [QM_EV_##type] = {name, QM_TOPIC_##topic, QM_LEVEL_##level,                \
@@ -125,12 +125,12 @@ add_field(GString *line, const char *text, size_t most)
                            g_strdelimit(qm__one_line(part), "\t", ' '));
 }
 
-qm_ev *
-qm__ev_new(int64_t time_us, qm_ev_type type, const char *subject,
-           const char *node, const char *detail)
+/* All but the ID. */
+static GString *
+new_line(int64_t time_us, qm_ev_type type, const char *subject,
+         const char *node, const char *detail)
 {
-    g_autoptr(GString) line = g_string_new(NULL);
-    g_autofree char *id = NULL;
+    GString *line = g_string_new(NULL);
 
     g_string_printf(line, "\t%" PRIi64 "\t%s", CLAMP(time_us, 1, LATEST_US),
                     types[type].name);
@@ -140,8 +140,34 @@ qm__ev_new(int64_t time_us, qm_ev_type type, const char *subject,
               types[type].level == QM_LEVEL_INTERNAL
                   ? QM_EV_LINE_MAX - QM_EV_ID_LEN - line->len - 1
                   : DETAIL_BYTES);
-    id = id_of(line->str);
+    return line;
+}
+
+static qm_ev *
+from_line(GString *line)
+{
+    g_autofree char *id = id_of(line->str);
+
     return qm__ev_parse(g_string_prepend(line, id)->str);
+}
+
+qm_ev *
+qm__ev_new(int64_t time_us, qm_ev_type type, const char *subject,
+           const char *node, const char *detail)
+{
+    g_autoptr(GString) line = new_line(time_us, type, subject, node, detail);
+
+    return from_line(line);
+}
+
+qm_ev *
+qm__ev_new_of_boot(int64_t time_us, qm_ev_type type, const char *node,
+                   const char *boot)
+{
+    g_autoptr(GString) line = new_line(time_us, type, node, NULL, NULL);
+
+    add_field(line, boot, NAME_BYTES);
+    return from_line(line);
 }
 
 qm_ev *
@@ -154,7 +180,8 @@ qm__ev_parse(const char *line)
         return NULL;
     ev->fields = g_strsplit(line, "\t", FIELDS + 1);
     id = id_of(line + strcspn(line, "\t"));
-    if (g_strv_length(ev->fields) < FIELDS || strcmp(id, ev->fields[ID]) != 0 ||
+    if (g_strv_length(ev->fields) <= DETAIL ||
+        strcmp(id, ev->fields[ID]) != 0 ||
         !g_ascii_string_to_signed(ev->fields[TIME], 10, 1, LATEST_US,
                                   &ev->time_us, NULL))
         return NULL;
@@ -166,6 +193,7 @@ qm__ev_parse(const char *line)
     ev->subject = qm__one_line(ev->fields[SUBJECT]);
     ev->node = qm__one_line(ev->fields[NODE]);
     ev->detail = qm__one_line(ev->fields[DETAIL]);
+    ev->boot = ev->fields[BOOT] != NULL ? ev->fields[BOOT] : "";
     ev->key = qm__ev_key(ev->type, ev->subject);
     ev->line = g_strdup(line);
     return g_steal_pointer(&ev);

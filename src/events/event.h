@@ -103,6 +103,8 @@ typedef struct {
     qm_level level;
     const char *name; /* of its type */
     const char *subject, *node, *detail;
+    const char
+        *boot;    /* of a node that was fenced or has returned; never shown */
     char *key;    /* see qm__ev_key() */
     char *line;   /* as it is stored and sent, without the newline */
     GStrv fields; /* owns the texts */
@@ -111,6 +113,9 @@ typedef struct {
 /* Texts may be NULL.  They are made one line, and long ones are cut. */
 qm_ev *qm__ev_new(int64_t time_us, qm_ev_type type, const char *subject,
                   const char *node, const char *detail);
+/* @boot: as @node has published it; may be NULL. */
+qm_ev *qm__ev_new_of_boot(int64_t time_us, qm_ev_type type, const char *node,
+                          const char *boot);
 /* NULL: it is damaged. */
 qm_ev *qm__ev_parse(const char *line);
 void qm__ev_free(qm_ev *ev);

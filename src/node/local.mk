@@ -64,6 +64,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/reporter/inspection.h \
 	src/node/reporter/mesh.c \
 	src/node/reporter/mesh.h \
+	src/node/reporter/node-outages.c \
+	src/node/reporter/node-outages.h \
 	src/node/reporter/outbox.c \
 	src/node/reporter/outbox.h \
 	src/node/reporter/replica.c \

@@ -241,19 +241,6 @@ qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
     return run_tool(argv, "publish this node's boot ID", deadline, NULL, error);
 }
 
-int64_t
-qm__node_joined_at(const char *node, int64_t deadline)
-{
-    uint8_t boot[QM_UUID_LEN];
-    int64_t time_us;
-    bool known;
-
-    return qm__attribute_boot(node, deadline, &known, boot, &time_us, NULL) &&
-                   known
-               ? time_us
-               : 0;
-}
-
 /* --- released --- */
 
 static char *

@@ -132,6 +132,14 @@ qm__cluster_note_boots(int64_t deadline, GError **error)
     return true;
 }
 
+char *
+qm__noted_boot(const char *node)
+{
+    g_autoptr(GKeyFile) file = load(node);
+
+    return g_key_file_get_string(file, BOOT, ID, NULL);
+}
+
 bool
 qm__noted_ends(const char *boot_value, int64_t fenced_us)
 {

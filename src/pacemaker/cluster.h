@@ -77,11 +77,16 @@ qm__cluster_note_fencing(const char *node, int64_t deadline, GError **error);
 /* The last such fencing.  @ret_fenced_us: 0: none. */
 void
 qm__noted_fencing(const char *node, int64_t *ret_fenced_us, uint8_t *ret_boot);
+/* The boot of @node that was seen here last; NULL: none.  The caller frees. */
+char *qm__noted_boot(const char *node);
+/* Pure: can a fencing that ended then have ended this boot, as its node has
+ * published it, and not the one before? */
+bool qm__noted_ends(const char *boot_value, int64_t fenced_us);
+
+#define QM_ATTRIBUTE_BOOT "quickmig-boot" /* BOOT@TIME */
 
 /* Tells the others this node's boot, once a boot.  Before the first start. */
 bool qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error);
-/* When @node did so, by its wall clock; 0: unknown, or it is down. */
-int64_t qm__node_joined_at(const char *node, int64_t deadline);
 /* This node has destroyed the VM and stopped its gates, for good as far as
  * @generation goes.  Known to all nodes when it returns. */
 bool qm__cluster_publish_released(qm_cluster *c, const uint8_t *vm_uuid,

@@ -60,13 +60,7 @@ qm_status *qm__status_of_element(xmlNode *root);
 bool qm__cluster_member_until(qm_cluster *c, uint32_t node_id, int64_t deadline,
                               bool *ret_member, GError **error);
 
-/* cluster-noted.c */
-/* Pure: can a fencing that ended then have ended this boot, as its node has
- * published it, and not the one before? */
-bool qm__noted_ends(const char *boot_value, int64_t fenced_us);
-
 /* cluster-attributes.c */
-#define QM_ATTRIBUTE_BOOT "quickmig-boot"
 /* A transient attribute of @node.  @ret_value NULL: it is not set. */
 bool qm__attribute_query(const char *name, const char *node, int64_t deadline,
                          char **ret_value, GError **error);

@@ -7,20 +7,18 @@
 #include "config.h"
 #include "hints/storage-word.h"
 #include "inspection.h"
+#include "node-outages.h"
 #include "ops/diagnose/blocker.h"
 #include "ops/diagnose/cluster-status.h"
 #include "ops/diagnose/outage.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/failover.h"
 #include "pacemaker/fence-devices.h"
-#include "pacemaker/fence-watch.h"
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
 
-#define PERIOD       (15 * QM_S)
-#define CALL_S       10
-#define ALL_FENCINGS (600 * QM_S) /* else only of nodes that have left */
-#define ALERT        (20 * QM_S)  /* after a node has left */
+#define PERIOD (15 * QM_S)
+#define CALL_S 10
 /* How long a state must last: */
 #define NO_QUORUM   (10 * QM_S)
 #define DOWN        (10 * QM_S)
@@ -58,81 +56,6 @@ is_idle(round_state *r)
 
 /* --- nodes --------------------------------------------------------------- */
 
-/* Fencings from before the log began are no news. */
-static bool
-log_lacks(const qm_inspection *in, const char *node, int64_t fenced_us)
-{
-    int64_t lately =
-        MAX(in->began_us - ALERT, g_get_real_time() - 2 * ALL_FENCINGS);
-
-    QM_EACH_IN (const qm_ev, ev, in->log)
-        if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
-            ev->time_us + QM_CLOCK_TOLERANCE >= fenced_us)
-            return false;
-    return fenced_us > MIN(lately, qm__ev_log_complete_since(in->log));
-}
-
-/* For a fencing that this reporter has not seen happen.  Another one may have
- * recorded it by a different clock, and then also the node's return. */
-static bool
-has_returned_in_this_boot(const qm_inspection *in, const char *node)
-{
-    int64_t booted = qm__node_joined_at(node, qm__op_deadline(&context));
-
-    QM_EACH_IN (const qm_ev, ev, in->log)
-        if (ev->type == QM_EV_NODE_RETURNED && qm__same(ev->subject, node) &&
-            booted != 0 && ABS(ev->time_us - booted) <= ALERT)
-            return true;
-    return false;
-}
-
-/* Pacemaker's history ends with the last node, but the note survives that. */
-static int64_t
-noted_fencing(const char *node)
-{
-    uint8_t boot[QM_UUID_LEN];
-    int64_t fenced_us;
-
-    qm__noted_fencing(node, &fenced_us, boot);
-    return fenced_us;
-}
-
-/* After a wrong clock, the log and the history have times in the future, which
- * seem to cover every fencing.  One that this reporter has heard of since the
- * node @left is news all the same.  0: none, or the log has no such time. */
-static int64_t
-hidden_fencing(const qm_inspection *in, const char *node, int64_t left)
-{
-    int64_t heard = qm__fencing_take_notified(node);
-    int64_t future = g_get_real_time() + QM_CLOCK_TOLERANCE;
-    bool ahead = false;
-
-    QM_EACH_IN (const qm_ev, ev, in->log) {
-        if (ev->time_us > future)
-            ahead = true;
-        else if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
-                 ev->time_us + QM_CLOCK_TOLERANCE >= left)
-            return 0;
-    }
-    return ahead && heard + QM_CLOCK_TOLERANCE >= left ? heard : 0;
-}
-
-/* 0: there is none that the log lacks. */
-static int64_t
-new_fencing(const qm_inspection *in, const char *node, int64_t left)
-{
-    int64_t hidden_us = left != 0 ? hidden_fencing(in, node, left) : 0;
-    int64_t fenced_us = noted_fencing(node);
-    qm_fencings history = {0};
-
-    (void) qm__fencing_history(node, qm__op_deadline(&context), &history,
-                               NULL); /* or in the next round */
-    fenced_us = MAX(fenced_us, history.last_us);
-    if (!log_lacks(in, node, fenced_us))
-        return hidden_us;
-    return left == 0 && has_returned_in_this_boot(in, node) ? 0 : fenced_us;
-}
-
 static void
 record_failure(qm_inspection *in, const char *node, int64_t time_us)
 {
@@ -149,7 +72,7 @@ left_at(qm_inspection *in, const qm_status_node *n)
                                             : n->unclean ? now
                                                          : 0;
 
-    if (n->unclean || now - left < ALERT) {
+    if (n->unclean || now - left < QM_LEFT_LATELY) {
         g_hash_table_insert(in->left, g_strdup(n->name),
                             g_memdup2(&left, sizeof left));
         qm__inspect_again_in(in, now - left < QM_FENCING_OVERDUE ? 0 : PERIOD);
@@ -163,17 +86,19 @@ left_at(qm_inspection *in, const qm_status_node *n)
 static void
 record_outage(qm_inspection *in, const char *node, int64_t left, int64_t fenced)
 {
-    qm__problem_record(in, fenced, QM_EV_NODE_FENCED, node, NULL, NULL);
+    qm__node_record_fencing(in, node, fenced);
     record_failure(in, node, MIN(left != 0 ? left : fenced, fenced - 1));
 }
 
 /* Two nodes that lose each other both see the other one fail, so a failure
  * counts once it is fenced. */
 static bool
-record_fencing(qm_inspection *in, const qm_status_node *n, int64_t left)
+record_fencing(const round_state *r, const qm_status_node *n, int64_t left)
 {
+    qm_inspection *in = r->in;
     int64_t fenced = left != 0 || !n->online || qm__passed(in->deep_due)
-                         ? new_fencing(in, n->name, left)
+                         ? qm__node_new_fencing(in, r->snapshot.cib, n, left,
+                                                qm__op_deadline(&context))
                          : 0;
 
     if (fenced != 0)
@@ -190,7 +115,7 @@ inspect_node(round_state *r, const qm_status_node *n)
     bool unfenceable =
         n->unclean && qm__fencing_fails(r->snapshot.monitor, n->name, left);
 
-    if (record_fencing(in, n, left)) {
+    if (record_fencing(r, n, left)) {
         r->starting = true;
     } else if (unfenceable || overdue) {
         g_autofree char *fix = qm__fencing_fix(n->name, true);
@@ -201,7 +126,7 @@ inspect_node(round_state *r, const qm_status_node *n)
         if (unfenceable)
             qm__problem_seen(in, 0, QM_EV_FENCING_FAILED, n->name, NULL, text);
     } else if (n->online && !n->unclean) {
-        qm__problem_gone(in, 0, QM_EV_NODE_RETURNED, n->name);
+        qm__node_record_return(in, r->snapshot.cib, n->name);
     }
     r->starting |= n->unclean && !unfenceable;
     r->recovering |= qm__problem_find(in, QM_EV_NODE_FENCED, n->name) != NULL;
@@ -358,7 +283,7 @@ inspect_minority(round_state *r)
 
     QM_EACH (n, status->hosts)
         if (!n->online && !n->unclean)
-            (void) record_fencing(r->in, n, left_at(r->in, n));
+            (void) record_fencing(r, n, left_at(r->in, n));
     if (!status->stop_all)
         report_partition(r);
 }
@@ -373,7 +298,7 @@ inspect(round_state *r)
     QM_EACH (n, status->hosts)
         inspect_node(r, n);
     if (qm__passed(r->in->deep_due))
-        r->in->deep_due = qm__deadline_in(ALL_FENCINGS);
+        r->in->deep_due = qm__deadline_in(QM_ALL_FENCINGS);
     QM_EACH (vm, status->resources)
         if (vm->vm && qm__cib_primitive(r->snapshot.cib, vm->id) != NULL)
             inspect_vm(r, vm);
@@ -413,10 +338,9 @@ qm__inspect_notes(void *inspection)
         return;
     qm__inspection_begin(in, 0);
     QM_EACH (n, cib->nodes) {
-        int64_t fenced = noted_fencing(n->name);
+        int64_t fenced = qm__node_new_note(in, cib, n->name);
 
-        if (fenced < in->began_us && log_lacks(in, n->name, fenced) &&
-            !has_returned_in_this_boot(in, n->name))
+        if (fenced != 0 && fenced < in->began_us)
             record_outage(in, n->name, 0, fenced);
     }
     qm__inspection_end(in);

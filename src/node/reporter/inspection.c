@@ -45,9 +45,9 @@ qm__problem_find(const qm_inspection *in, qm_ev_type type, const char *subject)
     return g_hash_table_lookup(in->open, key);
 }
 
-/* Clocks differ, and a problem may be dated back. */
-static int64_t
-earliest_time(const qm_inspection *in, qm_ev_type type, const char *subject)
+int64_t
+qm__problem_time(const qm_inspection *in, int64_t time_us, qm_ev_type type,
+                 const char *subject)
 {
     g_autofree char *key = qm__ev_key(type, subject);
 
@@ -55,18 +55,14 @@ earliest_time(const qm_inspection *in, qm_ev_type type, const char *subject)
         const qm_ev *ev = in->log->pdata[i];
 
         if (g_str_equal(ev->key, key))
-            return ev->time_us + 1;
+            return MAX(time_us, ev->time_us + 1);
     }
-    return 0;
+    return time_us;
 }
 
 void
-qm__problem_record(qm_inspection *in, int64_t time_us, qm_ev_type type,
-                   const char *subject, const char *node, const char *detail)
+qm__problem_add(qm_inspection *in, qm_ev *ev)
 {
-    int64_t earliest = earliest_time(in, type, subject);
-    qm_ev *ev = qm__ev_new(MAX(time_us, earliest), type, subject, node, detail);
-
     (void) qm__ev_log_add(ev, NULL); /* or the next round does it */
     g_ptr_array_add(in->log, ev);
     if (ev->level == QM_LEVEL_END)
@@ -76,8 +72,16 @@ qm__problem_record(qm_inspection *in, int64_t time_us, qm_ev_type type,
 }
 
 void
-qm__problem_seen(qm_inspection *in, int64_t delay, qm_ev_type type,
-                 const char *subject, const char *node, const char *detail)
+qm__problem_record(qm_inspection *in, int64_t time_us, qm_ev_type type,
+                   const char *subject, const char *node, const char *detail)
+{
+    qm__problem_add(in, qm__ev_new(qm__problem_time(in, time_us, type, subject),
+                                   type, subject, node, detail));
+}
+
+bool
+qm__problem_has_lasted(qm_inspection *in, int64_t delay, qm_ev_type type,
+                       const char *subject, int64_t *ret_since)
 {
     const qm_ev *open = qm__problem_find(in, type, subject);
     char *key = qm__ev_key(type, subject);
@@ -87,12 +91,22 @@ qm__problem_seen(qm_inspection *in, int64_t delay, qm_ev_type type,
             since = seen != NULL ? MIN(*seen, now) : now;
 
     g_hash_table_insert(in->since, key, g_memdup2(&since, sizeof since));
+    *ret_since = since;
     if (open != NULL && open->type == type)
-        return;
-    if (now - since >= delay)
-        qm__problem_record(in, since, type, subject, node, detail);
-    else
+        return false;
+    if (now - since < delay)
         qm__inspect_again_in(in, since + delay - now);
+    return now - since >= delay;
+}
+
+void
+qm__problem_seen(qm_inspection *in, int64_t delay, qm_ev_type type,
+                 const char *subject, const char *node, const char *detail)
+{
+    int64_t since;
+
+    if (qm__problem_has_lasted(in, delay, type, subject, &since))
+        qm__problem_record(in, since, type, subject, node, detail);
 }
 
 void

@@ -36,11 +36,20 @@ void qm__inspect_again_in(qm_inspection *in, int64_t time);
  */
 const qm_ev *
 qm__problem_find(const qm_inspection *in, qm_ev_type type, const char *subject);
-/* Records an event, later than the problem that it changes or ends. */
+/* @time_us, but later than the problem that such an event changes or ends:
+ * clocks differ, and a problem may be dated back. */
+int64_t qm__problem_time(const qm_inspection *in, int64_t time_us,
+                         qm_ev_type type, const char *subject);
+/* Takes @ev, and adds it to the log. */
+void qm__problem_add(qm_inspection *in, qm_ev *ev);
+/* Both of them. */
 void
 qm__problem_record(qm_inspection *in, int64_t time_us, qm_ev_type type,
                    const char *subject, const char *node, const char *detail);
-/* Records it once it has been seen for @delay, unless the log has it. */
+/* Has every round seen it for @delay, and does the log lack it? */
+bool qm__problem_has_lasted(qm_inspection *in, int64_t delay, qm_ev_type type,
+                            const char *subject, int64_t *ret_since);
+/* Records it then. */
 void
 qm__problem_seen(qm_inspection *in, int64_t delay, qm_ev_type type,
                  const char *subject, const char *node, const char *detail);
