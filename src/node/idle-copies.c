@@ -27,7 +27,7 @@
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/list.h"
 #include "pacemaker/model/published.h"
-#include "virt/vm-copy.h"
+#include "virt/summary-cache.h"
 
 #define SWEEP_EVERY (20 * QM_S)
 #define TRUST_S     120 /* a vault is read this often, should a message be lost */
@@ -172,7 +172,8 @@ static bool
 has_changed(virConnectPtr conn, const uint8_t *uuid)
 {
     virDomainPtr domain = virDomainLookupByUUID(conn, uuid);
-    g_autofree char *now = domain != NULL ? qm__domain_summary(domain) : NULL;
+    g_autofree char *now =
+        domain != NULL ? qm__domain_summary_cached(domain, false) : NULL;
     g_autofree char *recorded = recall(uuid);
 
     if (domain != NULL)

@@ -26,7 +26,7 @@
 #include "engine/outage/libvirt-outage.h"
 #include "engine/access/iscsi/reserved.h"
 #include "virt/virt-open.h"
-#include "virt/vm-copy.h"
+#include "virt/summary-cache.h"
 #include "node.h"
 #include "publish-health.h"
 #include "resource-agents/agent.h"
@@ -46,6 +46,8 @@ typedef struct {
     char summary[65];
     int64_t retry; /* when its monitor may be run again */
 } sighting;
+
+static volatile sig_atomic_t woken; /* by an event of libvirt's */
 
 /* --- one VM -------------------------------------------------------------- */
 
@@ -111,7 +113,7 @@ look_closely(const char *resource, const uint8_t *uuid, bool taken)
 static bool
 is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
 {
-    g_autofree char *now = qm__domain_summary(domain);
+    g_autofree char *now = qm__domain_summary_cached(domain, true);
     g_autofree char *recorded = qm__note_read(uuid, QM_NOTE_SUMMARY);
     g_autofree char *lock = qm__slot_path(uuid, QM_SLOT_GUEST);
     bool first = last->summary[0] == '\0', changed;
@@ -187,7 +189,7 @@ look_at_all(virConnectPtr conn, GHashTable *known)
 static void
 on_signal(int number)
 {
-    /* It only ends the poll. */
+    woken = true;
 }
 
 int
@@ -210,6 +212,9 @@ qm__watch_main(void)
             (void) virConnectClose(conn);
             conn = NULL;
         }
+        if (conn == NULL || woken)
+            qm__summary_cache_flush();
+        woken = false;
         if (conn == NULL)
             conn = virConnectOpen(URI);
         if (conn != NULL)

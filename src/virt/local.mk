@@ -41,6 +41,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/stall.h \
 	src/virt/state-file.c \
 	src/virt/state-file.h \
+	src/virt/summary-cache.c \
+	src/virt/summary-cache.h \
 	src/virt/throttle-plan.c \
 	src/virt/throttle-plan.h \
 	src/virt/throttle.c \
