@@ -10,6 +10,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The CIB is quiet if it has no such action, and has not changed for so long.
+ */
+#define QM_CIB_PENDING                                                         \
+    "/cib/status/node_state/lrm/*/*/lrm_rsc_op[@op-status='-1']"
+#define QM_CIB_QUIET_US 150000
+
 /* Turns this process into the one that keeps it.  Returns only on failure, with
  * an exit code. */
 int qm__cib_copy_main(void);

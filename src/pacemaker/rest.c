@@ -23,7 +23,6 @@
 
 #define LOOK_MS    700
 #define NEWS_TIME  (2 * QM_S)
-#define QUIET      (150 * QM_MS)
 #define QUIET_POLL (30 * QM_MS)
 
 /* Under way, and not over and over again. */
@@ -70,10 +69,9 @@ qm__rest_judge(const char *cib, const char *graph, const char *resource,
 static bool
 watch_copy(int64_t until)
 {
-    static const char *const request[] = {
-        "select", "/cib/status/node_state/lrm/*/*/lrm_rsc_op[@op-status='-1']",
-        "/cib", NULL};
-    int64_t quiet_at = qm__deadline_in(2 * QUIET);
+    static const char *const request[] = {"select", QM_CIB_PENDING, "/cib",
+                                          NULL};
+    int64_t quiet_at = qm__deadline_in(2 * QM_CIB_QUIET_US);
     g_autofree char *last = NULL;
 
     do {
@@ -82,7 +80,7 @@ watch_copy(int64_t until)
         if (!qm__cib_copy_ask(request, until + QM_S, &now))
             return false;
         if (last != NULL && strcmp(last, now) != 0)
-            quiet_at = qm__deadline_in(QUIET);
+            quiet_at = qm__deadline_in(QM_CIB_QUIET_US);
         g_free(last);
         last = now;
     } while ((!qm__passed(quiet_at) || strstr(last, "<lrm_rsc_op") != NULL) &&

@@ -15,6 +15,7 @@
 #include <crm/cib.h>
 #include <crm/cib/util.h>
 #include "client.h"
+#include "pacemaker/cib-copy.h"
 
 /* Returns a legacy return code, as libcib does. */
 typedef int (*cib_request)(cib_t *cib, char **args);
@@ -27,9 +28,7 @@ typedef int (*cib_request)(cib_t *cib, char **args);
 #define ATTRIBUTES_TOOL "crm_attribute"
 #define HISTORY_TOOL    "crm_resource"
 
-#define QUIET_US 150000
-#define TICK_MS  25
-#define PENDING  "/cib/status/node_state/lrm/*/*/lrm_rsc_op[@op-status='-1']"
+#define TICK_MS 25
 
 static int
 with_cib(const char *name, cib_request request, char **args)
@@ -120,7 +119,7 @@ static gint64 quiet_at; /* libcib gives its callback no data */
 static void
 on_change(const char *event, xmlNode *message)
 {
-    quiet_at = g_get_monotonic_time() + QUIET_US;
+    quiet_at = g_get_monotonic_time() + QM_CIB_QUIET_US;
 }
 
 static gboolean
@@ -136,7 +135,7 @@ await_quiet(cib_t *cib, char **args)
     gint64 until = now + g_ascii_strtoll(args[0], NULL, 10) * 1000;
     int rc = cib->cmds->add_notify_callback(cib, "cib_diff_notify", on_change);
 
-    quiet_at = now + 2 * QUIET_US;
+    quiet_at = now + 2 * QM_CIB_QUIET_US;
     (void) g_timeout_add(TICK_MS, on_tick, NULL);
     while (rc == pcmk_ok && (now = g_get_monotonic_time()) < until) {
         xmlNode *found = NULL;
@@ -146,7 +145,8 @@ await_quiet(cib_t *cib, char **args)
             continue;
         }
         quiet_at = G_MAXINT64;
-        rc = cib->cmds->query(cib, PENDING, &found, cib_sync_call | cib_xpath);
+        rc = cib->cmds->query(cib, QM_CIB_PENDING, &found,
+                              cib_sync_call | cib_xpath);
     }
     return rc == -ENXIO ? pcmk_ok : rc;
 }
