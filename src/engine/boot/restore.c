@@ -228,8 +228,13 @@ qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
                               error))
         return false;
     QM_CRASH_POINT("load-begun");
-    return stream_in(e, following, load, &why) ||
-           load_failed(e, load, why, error);
+    if (stream_in(e, following, load, &why))
+        return true;
+    /* A failover must not wait until QEMU has read what is in the pipes. */
+    if (following == NULL && g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED))
+        (void) qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER,
+                                  qm__engine_call(e, e->t.end), NULL);
+    return load_failed(e, load, why, error);
 }
 
 void
