@@ -14,6 +14,7 @@ typedef struct {
     int64_t local_device;           /* st_dev of the nodes' own files */
     int64_t shared_device;          /* and of the shared ones */
     _Atomic int64_t report_files;   /* calls on shared files may get faults */
+    _Atomic int64_t io_helpers;     /* forked since the last count */
     _Atomic int64_t skew[64];       /* s that a node's clock is ahead, by ID */
     _Atomic int64_t at[SIM_TIMERS]; /* 0: free.  Freed after it expires */
     _Atomic uint32_t expiries[SIM_TIMERS]; /* a futex */

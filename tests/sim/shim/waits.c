@@ -134,6 +134,8 @@ syscall(long number, ...)
     for (int i = 0; i < 6; i++)
         a[i] = va_arg(list, long);
     va_end(list);
+    if (number == SYS_clone) /* nothing else is forked this way */
+        sim_get_page()->io_helpers++;
     if (number == SYS_futex && (int) a[1] == FUTEX_WAIT_PRIVATE && a[3] != 0)
         return wait_for_futex((uint32_t *) a[0], (uint32_t) a[2],
                               (const struct timespec *) a[3]);

@@ -43,7 +43,8 @@ class CallError(Exception):
 class Page(ctypes.Structure):
     """sim_page of shim/page.h."""
     _fields_ = [(name, ctypes.c_int64) for name in (
-        "now", "epoch", "local_device", "shared_device", "report_files")] + [
+        "now", "epoch", "local_device", "shared_device", "report_files",
+        "io_helpers")] + [
         ("skew", ctypes.c_int64 * 64),
         ("at", ctypes.c_int64 * TIMERS),
         ("expiries", ctypes.c_uint32 * TIMERS)]

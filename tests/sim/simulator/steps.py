@@ -153,7 +153,8 @@ class Steps:
             yield from self.do_domain(f"vm{len(self.world.vms) + 1}", node)
 
     def do_counts(self, *limits):
-        counts = self.world.counts
+        counts, page = self.world.counts, self.world.kernel.page
+        counts["io_helpers"], page.io_helpers = page.io_helpers, 0
         self.world.log(f"counted: {dict(counts)}")
         for name, limit in (word.split("<=") for word in limits):
             if counts[name] > int(limit):
