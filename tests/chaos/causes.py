@@ -54,12 +54,13 @@ class Records(threading.Thread):
                 [*self.of[vm], Record(now, node, old, new, int(generation),
                                       cause)], key=lambda r: r.generation)
 
-    def had_only_copy(self, vm, node, when):
-        """Of the guest's memory.  A committed image outlasts any node."""
+    def had_only_copy(self, vm, node, when, since=0):
+        """Of the guest's memory, which it has got after since.  A committed
+        image outlasts any node."""
         records = self.of[vm]
         last = max((i for i, r in enumerate(records) if r.time <= when),
                    default=None)
-        if last is None:
+        if last is None or records[last].time < since:
             return False
         record, following = records[last], records[last + 1:last + 2]
         state = record.new
@@ -80,9 +81,9 @@ def unexplained_fencing(fencings, hits, holds_a_vm):
     repeats one whose result it has missed."""
     for when, node in fencings:
         faults = [at for at, hit in hits if hit == node and at <= when]
-        if not faults or holds_a_vm(node, when) and any(
-                fenced == node and max(faults) <= at < when
-                for at, fenced in fencings):
+        if not faults or any(
+                fenced == node and max(faults) <= at < when and
+                holds_a_vm(node, when, at) for at, fenced in fencings):
             return when, node
     return None
 

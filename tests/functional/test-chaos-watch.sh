@@ -120,6 +120,8 @@ def excused(r, times=6):
 saving = "n1 1 OFF RUNNING", "n1 1 RUNNING SAVING"
 restoring = *saving, "n1 1 SAVING SAVED", "n2 2 SAVED RESTORING"
 moved = records(*restoring, "n2 2 RESTORING RUNNING")
+assert moved.had_only_copy("vm", "n2", 6, since=4.5)
+assert not moved.had_only_copy("vm", "n2", 9, since=6)
 assert excused(moved) == ["n1", "n1", "", "", "n2"], excused(moved)
 assert excused(records(*restoring, "n1 3 RESTORING SAVED"))[3] == ""
 assert excused(records(*restoring, "n1 3 RUNNING RUNNING"))[3] == "n2"
