@@ -17,6 +17,7 @@ unset QM_DISK_PROTOCOL # which eb2596c does not know: vhost-old has it
 RELEASES=(eb2596c efcbd89 ef9036d de9b3152 321e2ecd)
 wants_all "releases between the first and the last" ||
     RELEASES=("${RELEASES[0]}" "${RELEASES[-1]}")
+[[ -z ${QM_UPGRADE_FROM:-} ]] || RELEASES=("$QM_UPGRADE_FROM")
 SECRET=5ca1ab1e-0000-4000-8000-00000000beef
 
 # With all that a package has.
