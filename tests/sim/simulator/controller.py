@@ -60,6 +60,13 @@ class Controller:
         self.world.event(f"{node.name} is fenced")
 
     def shut_down(self, node):
+        """The controller waits for the actions in progress, such as probes."""
+        executor = self.executors[node.name]
+        executor.monitors.clear()
+        yield 0
+        yield lambda: not executor.busy
+        if not node.up:
+            return
         self.world.excuses.shutting_down(node)
         self.world.power_off(node)
         self.set_membership(node, expected="down")
@@ -122,7 +129,7 @@ class Controller:
         if operation == "stonith":
             yield from self.fence(executor.node)
         elif operation == "do_shutdown":
-            self.shut_down(executor.node)
+            yield from self.shut_down(executor.node)
         elif operation == "clear_failcount":
             executor.clear_failures(element.find("primitive").get("id"))
         else:
