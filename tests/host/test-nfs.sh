@@ -82,8 +82,8 @@ version_3() {
 # How many hosts have a lock on its disk, as the server knows.
 has_locks() { # COUNT
     # shellcheck disable=SC2016 # for the host's shell
-    on n1 sh -ec 'inode=$(stat -c %i /export/web.img)
-        [ "$(grep -c " fd:[^ ]*:$inode 201 201" /proc/locks)" -eq "$1" ]' - "$1"
+    on n1 sh -ec 'file=$(printf %02x:%02x:%d $(stat -c "%Hd %Ld %i" /export/web.img))
+        [ "$(grep -c " $file 201 201" /proc/locks)" -eq "$1" ]' - "$1"
 }
 
 # Other nodes would wait for them now.  n1 does not: a Linux that mounts its own server with
