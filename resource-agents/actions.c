@@ -348,28 +348,42 @@ open_to_stop(qm_agent *a, GError **error)
     return ok;
 }
 
-ocf_code
-qm__do_stop(qm_agent *a)
+static bool
+stop_once(qm_agent *a, GError **error)
 {
-    qm_watchdog *watchdog = qm__watchdog_start(a, qm__hung_stop);
-    g_autoptr(GError) error = NULL;
     g_autoptr(GError) why = NULL;
-    ocf_code code = OCF_SUCCESS;
 
     begin_engine(a);
     qm__job_enter(a->engine, QM_JOB_ACTION);
     if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
-    } else if (!qm__stop_await_disks(a->engine, &error)) {
-        code = qm__agent_failed(a, error);
-    } else if (!may_reach_storage(a, &why) || !open_to_stop(a, &why)) {
-        qm__error("stop of %s: %s", a->resource, why->message);
-        if (!qm__engine_stop_blind(a->engine, &error))
-            code = qm__agent_failed(a, error);
-    } else if (qm__engine_is_own_vm(a->engine, NULL) &&
-               !qm__engine_stop(a->engine, &error)) {
-        code = qm__agent_failed(a, error);
+        return true;
     }
+    if (!qm__stop_await_disks(a->engine, error))
+        return false;
+    if (!may_reach_storage(a, &why) || !open_to_stop(a, &why)) {
+        qm__error("stop of %s: %s", a->resource, why->message);
+        return qm__engine_stop_blind(a->engine, error);
+    }
+    return !qm__engine_is_own_vm(a->engine, NULL) ||
+           qm__engine_stop(a->engine, error);
+}
+
+ocf_code
+qm__do_stop(qm_agent *a)
+{
+    qm_watchdog *watchdog = qm__watchdog_start(a, qm__hung_stop);
+    g_autoptr(GError) error = NULL;
+    ocf_code code;
+    bool ok;
+
+    while (!(ok = stop_once(a, &error)) &&
+           qm__engine_has(a->engine, QM_ENGINE_AGAIN)) {
+        qm__warning("stop of %s: %s; trying again", a->resource,
+                    error->message);
+        g_clear_error(&error);
+    }
+    code = ok ? OCF_SUCCESS : qm__agent_failed(a, error);
     qm__watchdog_stop(watchdog);
     end_engine(a);
     return code;

@@ -53,6 +53,7 @@ typedef enum {
     QM_ENGINE_TOO_LATE = 1 << 2,    /* the start's turn would come too late */
     QM_ENGINE_WAS_RUNNING = 1 << 3, /* the start found the VM running here */
     QM_ENGINE_RESTORED = 1 << 4,    /* the guest has kept its memory */
+    QM_ENGINE_AGAIN = 1 << 5, /* the failed stop should be repeated at once */
 } qm_engine_flag;
 
 bool qm__engine_has(const qm_engine *e, qm_engine_flag flag);

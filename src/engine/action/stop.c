@@ -29,6 +29,7 @@
 #include "engine/guest/health.h"
 #include "engine/definition/hotplug/disk-move.h"
 #include "postpone.h"
+#include "engine/outage/share-outage.h"
 #include "engine/data/image-stamps.h"
 
 #define SAVES_MAX 3 /* while space keeps being freed, but too little */
@@ -405,6 +406,14 @@ stop_without_vault(qm_engine *e, const GError *why, GError **error)
     return qm__fail_prefixed(error, "%s; without the vault: ", why->message);
 }
 
+/* A node that is leaving cannot postpone it, but may wait for libvirt. */
+static bool
+may_begin_again(qm_engine *e)
+{
+    return e->libvirt_was_away && e->scheduled &&
+           !qm__engine_is_repeatable(e) && qm__engine_is_patient(e);
+}
+
 static bool
 stop_with_fallbacks(qm_engine *e, GError **error)
 {
@@ -418,7 +427,8 @@ stop_with_fallbacks(qm_engine *e, GError **error)
         return false;
     qm__room_use(qm__engine_uuid(e));
     if (!stop_locked(e, &why)) {
-        if (e->job.postponed)
+        e->job.again = !e->job.postponed && may_begin_again(e);
+        if (e->job.postponed || e->job.again)
             return qm__propagate(error, &why);
         qm__engine_report(e, "stop", "%s: continuing without the vault",
                           why->message);
@@ -437,5 +447,6 @@ bool
 qm__engine_stop(qm_engine *e, GError **error)
 {
     return qm__stop_await_server(e, error) &&
-           (stop_with_fallbacks(e, error) || qm__stop_failed(e, error));
+           (stop_with_fallbacks(e, error) ||
+            (!e->job.again && qm__stop_failed(e, error)));
 }
