@@ -413,7 +413,8 @@ class ChaosLab(benchlab.Lab):
         for name in ("lab.log", "fence.log"):
             shutil.copy(self.dir / name, to / name)
         for name, command in (("crm_mon", ("crm_mon", "-1rfA")),
-                              ("cib.xml", ("cibadmin", "--query"))):
+                              ("cib.xml", ("cibadmin", "--query")),
+                              ("events", ("quickmig", "events"))):
             (to / name).write_text(self.ask(*command))
         for vm in self.machines:
             (to / f"{vm.name}.history").write_text(

@@ -7,6 +7,7 @@
  * fencing that no reporter saw.
  */
 #include "config.h"
+#include <string.h>
 #include "node-outages.h"
 #include "pacemaker/cluster.h"
 #include "pacemaker/fence-devices.h"
@@ -29,11 +30,12 @@ last_change(const qm_inspection *in, const char *node)
     return NULL;
 }
 
+/* A restart of Pacemaker publishes the same boot with another time. */
 static bool
 has_returned_in(const qm_ev *last, const char *boot)
 {
     return last != NULL && last->type == QM_EV_NODE_RETURNED && boot != NULL &&
-           qm__same(last->boot, boot);
+           strncmp(last->boot, boot, strcspn(boot, "@") + 1) == 0;
 }
 
 /* False also if it has failed again before its return could be recorded. */
