@@ -96,12 +96,18 @@ def actions(rng, nodes, vms):
             yield f"wait {pause}"
 
 
+def suits(step, release):
+    """Before 0.5.0, a stop without libvirtd gets its node fenced."""
+    return not (release and step.startswith("daemon n2"))
+
+
 def generate(seed, release=""):
     rng = random.Random(seed)
     nodes = [f"n{i + 1}" for i in range(rng.choice((2, 2, 3, 3, 3, 4, 5)))]
     vms = [f"vm{i + 1}" for i in range(rng.choice((3, 3, 3, 4, 4, 6, 12)))]
     lines = [*set_up(rng, nodes, vms, release), "subscribe", "unattended",
-             *limit_capacity(rng, nodes, vms), *actions(rng, nodes, vms),
+             *limit_capacity(rng, nodes, vms),
+             *(s for s in actions(rng, nodes, vms) if suits(s, release)),
              "recover"]
     return Scenario(f"random/seed-{seed}", steps=[
         Step(f"step {i + 1}", line.split()) for i, line in enumerate(lines)])
