@@ -48,20 +48,22 @@ connect_blind(qm_engine *e, const qm_local *note, int64_t deadline,
 }
 
 /* False: the processes prove nothing.  An @interrupted action may have left a
- * paused guest.  Unless it was sending the guest away, libvirt may also still
- * create one for it. */
+ * paused guest, and libvirt may still start one for it. */
 static bool
 state_by_process(const qm_engine *e, const uint8_t *uuid,
                  const char *interrupted, qm_vm_state *ret)
 {
+    /* The last one's QEMU is paused, and only its worker would resume it. */
+    static const char *const starts_none[] = {"migrate_to", "precopy",
+                                              "receive", NULL};
     bool runs;
 
     if (!qm__uri_is_local(e->params.hypervisor) ||
         !qm__vm_has_process(uuid, &runs, NULL))
         return false;
-    if (runs ? interrupted != NULL || qm__pause_is_ours(uuid)
-             : interrupted != NULL && !qm__same(interrupted, "migrate_to") &&
-                   !qm__same(interrupted, "precopy"))
+    if (runs
+            ? interrupted != NULL || qm__pause_is_ours(uuid)
+            : interrupted != NULL && !g_strv_contains(starts_none, interrupted))
         return false;
     *ret = runs ? QM_VM_RUNNING : QM_VM_NONE;
     return true;
