@@ -493,6 +493,8 @@ qm__do_monitor(qm_agent *a)
     ocf_code code = monitor(a);
     int64_t deadline;
 
+    if (a->probe && code == OCF_ERR_GENERIC && qm__probe_keeps_failing(a))
+        code = OCF_SUCCESS;
     if (a->probe)
         qm__engine_probed(a->engine);
     if (a->probe && code == OCF_SUCCESS)

@@ -5,15 +5,20 @@
  * quickmigd finds it first.
  */
 #include "config.h"
+#include <inttypes.h>
 #include "agent.h"
 #include "base/log.h"
+#include "base/runtime.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/cluster.h"
 #include "pacemaker/fail-count.h"
+#include "virt/vm.h"
 
-#define CANCEL_TIME (5 * QM_S)  /* for Pacemaker to act on a report */
-#define RECORD_TIME (20 * QM_S) /* for a reported failure to reach the CIB */
-#define QUERY_TIME  (5 * QM_S)
+#define CANCEL_TIME  (5 * QM_S)  /* for Pacemaker to act on a report */
+#define RECORD_TIME  (20 * QM_S) /* for a reported failure to reach the CIB */
+#define QUERY_TIME   (5 * QM_S)
+#define PROBE_LOOP   (10 * QM_S)    /* between two probes that fail */
+#define PROBE_FAILED "probe-failed" /* note: when */
 
 /* Pacemaker drops a failure whose failure-timeout ends during a long
  * transition, and its executor reports only a result that has changed. */
@@ -59,4 +64,28 @@ qm__after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline)
         /* A guest that is to stay off has no claim yet that dates its end. */
         (void) qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR);
     }
+}
+
+/* A probe has no fail count, so its failure expires by this node's clock.  If
+ * that is behind, Pacemaker repeats the probe for ever instead of recovering.
+ */
+bool
+qm__probe_keeps_failing(const qm_agent *a)
+{
+    g_autofree char *now = g_strdup_printf("%" PRIi64, qm__now()), *last = NULL;
+    g_auto(qm_local) note = {0};
+
+    if (!qm__local_read(a->params.vault, &note, NULL) ||
+        qm__vm_started(note.uuid) == 0)
+        return false;
+    last = qm__note_read(note.uuid, PROBE_FAILED);
+    (void) qm__note_write(note.uuid, PROBE_FAILED, now,
+                          NULL); /* else it fails again */
+    if (last == NULL ||
+        qm__passed(g_ascii_strtoll(last, NULL, 10) + PROBE_LOOP))
+        return false;
+    qm__warning("VM %s: Pacemaker has ignored its failed probe, so its next "
+                "monitor reports the failure; check this node's clock",
+                note.name);
+    return true;
 }
