@@ -56,9 +56,11 @@ def outcome(world):
             for name in world.vms}
 
 
+def paused_domains(world):
+    return [(name, node) for name in world.vms for node in world.nodes
+            if (qemu := world.qemu(name, node)) and not qemu.runs()]
+
+
 def check_no_leftovers(world):
-    for name in world.vms:
-        for node in world.nodes:
-            qemu = world.qemu(name, node)
-            if qemu and not qemu.runs():
-                raise Failure(f"a paused {name} is left on {node}")
+    for name, node in paused_domains(world):
+        raise Failure(f"a paused {name} is left on {node}")

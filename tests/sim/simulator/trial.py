@@ -72,8 +72,8 @@ class Trial:
                 self.result.calls = world.faults.seen
                 self.result.outcome = oracle.outcome(world)
                 world.faults.heal()
-        if world.availability.active:   # a start may be under way
-            yield from self.steps.settle()
+        if world.availability.active and oracle.paused_domains(world):
+            yield from self.steps.settle()      # a start may be under way
         oracle.check_no_leftovers(world)
 
     def disturb(self, step):
