@@ -398,6 +398,7 @@ typedef struct {
     uint64_t image_id;
     uint64_t bytes; /* of the log */
     int64_t began;
+    off_t log_size; /* of QEMU's log, when it began */
     bool unread;    /* it failed while libvirt waited for more */
     qm_fault fault; /* why it failed */
 } qm_load;

@@ -243,6 +243,19 @@ clean_up(qm_vm_job *job, virConnectPtr conn, int64_t since)
         (void) qm__vm_kill_orphans(job->vm->uuid_text, since);
 }
 
+/* If libvirt removes the domain of a QEMU that has exited before the restore
+ * notices, the restore fails with "Domain not found". */
+static void
+restore_failed(const qm_vm *vm, GError **error)
+{
+    if (virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "domain %s: restoring it failed: QEMU has exited",
+                    vm->uuid_text);
+    else
+        (void) qm__vm_failed(vm, "restoring it", error); /* always false */
+}
+
 static bool
 run_restore(qm_vm_job *job, virConnectPtr conn, GError **error)
 {
@@ -257,7 +270,7 @@ run_restore(qm_vm_job *job, virConnectPtr conn, GError **error)
                         job->vm->uuid_text);
     if (virDomainRestoreFlags(conn, job->fifo, job->xml,
                               VIR_DOMAIN_SAVE_PAUSED) < 0) {
-        qm__vm_failed(job->vm, "restoring it", error);
+        restore_failed(job->vm, error);
         clean_up(job, conn, since);
         return false;
     }

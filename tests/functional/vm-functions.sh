@@ -50,7 +50,7 @@ must_fail() {
     most=$(patient $((3 * $2)))
     shift 2
     ! vm "$@" || fail "$* succeeded"
-    [[ $OUT == "$expected "* ]] || fail "$*: expected error $expected"
+    [[ $OUT == "$expected "* ]] || fail "$*: not $expected, but $OUT"
     ms=${OUT#* } ms=${ms%%:*}
     [[ $ms -le $most ]] || fail "$*: took $ms ms, allowed are $most"
 }

@@ -195,9 +195,9 @@ load_failed(qm_engine *e, qm_load *load, GError *why, GError **error)
         g_error_matches(why, QM_ERROR, QM_ERROR_IO) && !load->unread) {
         g_error_free(why);
         why = g_steal_pointer(&also);
+        qm__qemu_log_explain(QM_QEMU_LOG_DIR, qm_vault_get_info(e->vault)->name,
+                             load->log_size, why);
     }
-    qm__qemu_log_name_device(QM_QEMU_LOG_DIR, qm_vault_get_info(e->vault)->name,
-                             why);
     load->fault = load->unread ? fault_of_vault(why) : qm__engine_fault(why);
     (void) qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER, e->t.end,
                               NULL);
@@ -223,6 +223,8 @@ qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
     /* In a move the source has them until the end. */
     if (following == NULL && !qm__engine_await_locks(e, false, error))
         return false;
+    load->log_size =
+        qm__qemu_log_size(QM_QEMU_LOG_DIR, qm_vault_get_info(e->vault)->name);
     if (!qm__fifo_new(dir, QM_FIFO_RESTORE, &load->fifo, error) ||
         !qm__vm_restore_begin(e->vm, qm__fifo_path(load->fifo), xml, &load->job,
                               error))
