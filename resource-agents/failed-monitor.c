@@ -5,7 +5,6 @@
  * quickmigd finds it first.
  */
 #include "config.h"
-#include <inttypes.h>
 #include "agent.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -72,17 +71,15 @@ qm__after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline)
 bool
 qm__probe_keeps_failing(const qm_agent *a)
 {
-    g_autofree char *now = g_strdup_printf("%" PRIi64, qm__now()), *last = NULL;
     g_auto(qm_local) note = {0};
+    int64_t age;
 
     if (!qm__local_read(a->params.vault, &note, NULL) ||
         qm__vm_started(note.uuid) == 0)
         return false;
-    last = qm__note_read(note.uuid, PROBE_FAILED);
-    (void) qm__note_write(note.uuid, PROBE_FAILED, now,
-                          NULL); /* else it fails again */
-    if (last == NULL ||
-        qm__passed(g_ascii_strtoll(last, NULL, 10) + PROBE_LOOP))
+    age = qm__note_age(note.uuid, PROBE_FAILED);
+    (void) qm__note_stamp(note.uuid, PROBE_FAILED, NULL); /* or fails again */
+    if (age >= PROBE_LOOP)
         return false;
     qm__warning("VM %s: Pacemaker has ignored its failed probe, so its next "
                 "monitor reports the failure; check this node's clock",

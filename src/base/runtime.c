@@ -447,25 +447,21 @@ qm__tombstone_is_set(const uint8_t *uuid, uint64_t image_id)
 }
 
 bool
-qm__settled_set(const uint8_t *uuid, int64_t now, GError **error)
+qm__note_stamp(const uint8_t *uuid, const char *name, GError **error)
 {
-    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", now);
+    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", qm__now());
 
-    return qm__note_write(uuid, "settled", text, error);
+    return qm__note_write(uuid, name, text, error);
 }
 
 int64_t
-qm__settled_get(const uint8_t *uuid)
+qm__note_age(const uint8_t *uuid, const char *name)
 {
-    g_autofree char *text = NULL;
-    gint64 then;
+    g_autofree char *text = qm__note_read(uuid, name);
+    int64_t then = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
+    int64_t now = qm__now();
 
-    /* Unreadable: as if never.  It costs one more attempt, and the note is
-     * written anew in it, or the attempt is no settlement. */
-    if (!read_file(uuid, "settled", &text, NULL) ||
-        !g_ascii_string_to_signed(text, 10, 0, INT64_MAX, &then, NULL))
-        return 0;
-    return then;
+    return then > 0 && then <= now ? now - then : INT64_MAX;
 }
 
 void

@@ -94,11 +94,6 @@ bool qm__tombstone_is_set(const uint8_t *uuid, uint64_t image_id);
 void qm__room_keep(const uint8_t *uuid);
 void qm__room_use(const uint8_t *uuid);
 
-/* When this VM's last failed move was settled, monotonic µs. */
-bool qm__settled_set(const uint8_t *uuid, int64_t now, GError **error);
-/* 0: never. */
-int64_t qm__settled_get(const uint8_t *uuid);
-
 /* A small text (below 256 bytes) of this VM's.  Write only under its lock. */
 bool qm__note_write(const uint8_t *uuid, const char *name, const char *text,
                     GError **error);
@@ -106,5 +101,9 @@ bool qm__note_write(const uint8_t *uuid, const char *name, const char *text,
 char *qm__note_read(const uint8_t *uuid, const char *name);
 /* It need not exist. */
 void qm__note_remove(const uint8_t *uuid, const char *name);
+/* A note that says when something last happened. */
+bool qm__note_stamp(const uint8_t *uuid, const char *name, GError **error);
+/* The time since then, in µs.  INT64_MAX: never, or it cannot be read. */
+int64_t qm__note_age(const uint8_t *uuid, const char *name);
 
 #endif

@@ -292,19 +292,14 @@ qm__engine_reserve_teardown(qm_engine *e)
 void
 qm__engine_seen(qm_engine *e)
 {
-    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", qm__now());
-
     /* Without it the next monitor reads the vault, too. */
-    (void) qm__note_write(qm__engine_uuid(e), SEEN, text, NULL);
+    (void) qm__note_stamp(qm__engine_uuid(e), SEEN, NULL);
 }
 
 int64_t
 qm__seen_ago(const uint8_t *uuid)
 {
-    g_autofree char *text = qm__note_read(uuid, SEEN);
-    int64_t then = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
-
-    return then > 0 && then <= qm__now() ? qm__now() - then : INT64_MAX;
+    return qm__note_age(uuid, SEEN);
 }
 
 bool

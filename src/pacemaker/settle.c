@@ -46,11 +46,12 @@
 #define RETRY   (200 * QM_MS)
 #define FORGET  (2 * QM_S) /* for another node to forget it */
 #define LOOK    (20 * QM_MS)
+#define SETTLED "settled" /* note: when the last failed move was */
 
 bool
-qm__settle_again(int64_t settled_at, int64_t now)
+qm__settle_again(int64_t age)
 {
-    return settled_at <= 0 || settled_at > now || now - settled_at >= ONCE_IN;
+    return age >= ONCE_IN;
 }
 
 /* --- refresh ------------------------------------------------------------- */
@@ -81,16 +82,16 @@ clear_all(const GPtrArray *constraints, int64_t deadline, GError **error)
 static bool
 may_settle(const uint8_t *uuid, bool asked_for, GError **error)
 {
-    int64_t now = qm__now(), before = qm__settled_get(uuid);
+    int64_t age = qm__note_age(uuid, SETTLED);
 
-    if (!asked_for && !qm__settle_again(before, now))
+    if (!asked_for && !qm__settle_again(age))
         return qm__fail(
             error, QM_ERROR_REFUSED,
             "a move failed %" PRIi64
             " s ago, and Pacemaker would retry it: standby, scores or "
             "utilization place the VM on another node",
-            (now - before) / QM_S);
-    return qm__settled_set(uuid, now, error);
+            age / QM_S);
+    return qm__note_stamp(uuid, SETTLED, error);
 }
 
 /* The CIB has no master while the cluster elects a new coordinator, which is

@@ -28,7 +28,7 @@ bool qm__settle_move(qm_cluster *c, const uint8_t *uuid, const char *resource,
                      GError **error);
 
 /* The pure part: may a move be settled that no constraint asked for?
- * @settled_at: when this VM's last one was, monotonic µs; 0: none. */
-bool qm__settle_again(int64_t settled_at, int64_t now);
+ * @age: of this VM's last one, in µs; INT64_MAX: none. */
+bool qm__settle_again(int64_t age);
 
 #endif

@@ -236,12 +236,10 @@ finds_starts_that_were_refused(void **state)
 static void
 settles_once_in_a_while(void **state)
 {
-    assert_true(qm__settle_again(0, 5 * QM_S));
-    assert_false(qm__settle_again(5 * QM_S, 5 * QM_S));
-    assert_false(qm__settle_again(5 * QM_S, 304 * QM_S));
-    assert_true(qm__settle_again(5 * QM_S, 305 * QM_S));
-    /* Not of this boot. */
-    assert_true(qm__settle_again(900 * QM_S, 305 * QM_S));
+    assert_true(qm__settle_again(INT64_MAX));
+    assert_false(qm__settle_again(0));
+    assert_false(qm__settle_again(299 * QM_S));
+    assert_true(qm__settle_again(300 * QM_S));
 }
 
 int

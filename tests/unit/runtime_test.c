@@ -5,6 +5,7 @@
  * the run directory.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -299,17 +300,25 @@ tombstone_covers_this_image_and_older(void **state)
 }
 
 static void
-settled_is_noted(void **state)
+a_note_has_an_age(void **state)
 {
     g_autofree char *path = qm__vm_path(vm, "settled");
+    int64_t began = qm__now(), age;
+    g_autofree char *earlier = g_strdup_printf("%" PRIi64, began - QM_S);
 
-    assert_int_equal(qm__settled_get(vm), 0); /* never prepared */
+    assert_int_equal(qm__note_age(vm, "settled"), INT64_MAX); /* unprepared */
     assert_true(qm__runtime_prepare(vm, NULL));
-    assert_int_equal(qm__settled_get(vm), 0);
-    assert_true(qm__settled_set(vm, 5 * QM_S, NULL));
-    assert_int_equal(qm__settled_get(vm), 5 * QM_S);
+    assert_int_equal(qm__note_age(vm, "settled"), INT64_MAX);
+    assert_true(qm__note_stamp(vm, "settled", NULL));
+    age = qm__note_age(vm, "settled");
+    assert_in_range(age, 0, qm__now() - began);
+    assert_true(g_file_set_contents(path, earlier, -1, NULL));
+    age = qm__note_age(vm, "settled");
+    assert_in_range(age, QM_S, qm__now() - began + QM_S);
+    assert_true(g_file_set_contents(path, "999999999999999999", -1, NULL));
+    assert_int_equal(qm__note_age(vm, "settled"), INT64_MAX); /* the future */
     assert_true(g_file_set_contents(path, "-3", -1, NULL));
-    assert_int_equal(qm__settled_get(vm), 0);
+    assert_int_equal(qm__note_age(vm, "settled"), INT64_MAX);
 }
 
 static void
@@ -359,7 +368,7 @@ main(void)
         T(lock_follows_no_symbolic_link),
         T(marker_survives_until_cleared),
         T(tombstone_covers_this_image_and_older),
-        T(settled_is_noted),
+        T(a_note_has_an_age),
         T(room_is_kept_and_used),
         T(failure_is_reported_by_its_first_finder),
     };
