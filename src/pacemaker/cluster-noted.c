@@ -151,6 +151,17 @@ qm__noted_ends(const char *boot_value, int64_t fenced_us)
 }
 
 bool
+qm__same_boot(const char *one_value, const char *other_value)
+{
+    uint8_t one[QM_UUID_LEN], other[QM_UUID_LEN];
+    int64_t unused;
+
+    return qm__boot_value_parse(one_value, one, &unused) &&
+           qm__boot_value_parse(other_value, other, &unused) &&
+           memcmp(one, other, sizeof one) == 0;
+}
+
+bool
 qm__cluster_note_fencing(const char *node, int64_t deadline, GError **error)
 {
     g_autoptr(GKeyFile) file = load(node);

@@ -82,6 +82,8 @@ char *qm__noted_boot(const char *node);
 /* Pure: can a fencing that ended then have ended this boot, as its node has
  * published it, and not the one before? */
 bool qm__noted_ends(const char *boot_value, int64_t fenced_us);
+/* Pure.  A restart of Pacemaker publishes the same boot with another time. */
+bool qm__same_boot(const char *one_value, const char *other_value);
 
 #define QM_ATTRIBUTE_BOOT "quickmig-boot" /* BOOT@TIME */
 

@@ -7,7 +7,6 @@
  * fencing that no reporter saw.
  */
 #include "config.h"
-#include <string.h>
 #include "node-outages.h"
 #include "pacemaker/cluster.h"
 #include "pacemaker/fence-devices.h"
@@ -30,12 +29,11 @@ last_change(const qm_inspection *in, const char *node)
     return NULL;
 }
 
-/* A restart of Pacemaker publishes the same boot with another time. */
 static bool
 has_returned_in(const qm_ev *last, const char *boot)
 {
     return last != NULL && last->type == QM_EV_NODE_RETURNED && boot != NULL &&
-           strncmp(last->boot, boot, strcspn(boot, "@") + 1) == 0;
+           qm__same_boot(last->boot, boot);
 }
 
 /* False also if it has failed again before its return could be recorded. */
@@ -46,9 +44,10 @@ is_outage_recorded(const qm_ev *last, bool online)
 
     if (last == NULL || last->type != QM_EV_NODE_FENCED)
         return false;
+    if (online || *last->boot == '\0')
+        return true;
     boot = qm__noted_boot(last->subject);
-    return online || boot == NULL || *last->boot == '\0' ||
-           qm__same(last->boot, boot);
+    return boot == NULL || qm__same(last->boot, boot);
 }
 
 /* Fencings from before the log began are no news. */
