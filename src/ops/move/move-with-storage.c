@@ -99,16 +99,13 @@ move_and_wait(qm_waves *w, qm_mover *a, char **ret_node, GError **error)
         a->request->vm);
 }
 
-/* Reads downtime and size from the vault, if this node can access it. */
+/* Reads downtime and size from the history. */
 static void
-measure(const qm_mover *a, qm_migration *ret)
+measure(qm_vault *vault, qm_migration *ret)
 {
-    g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GArray) entries = NULL;
 
-    memset(ret, 0, sizeof *ret);
-    if (!qm__vm_ref_open(a->ctx, a->target, 0, &vault, NULL) ||
-        !qm_vault_read_history(vault, &entries, NULL) || entries->len == 0)
+    if (!qm_vault_read_history(vault, &entries, NULL))
         return;
     QM_EACH_ITEM (const qm_history, h, entries) {
         if (h->from != QM_STATE_RESTORING || h->to != QM_STATE_RUNNING)
@@ -124,12 +121,18 @@ set_result(const qm_mover *a, const char *node, qm_move_result *ret,
            GError **error)
 {
     bool moved = g_strcmp0(node, a->job.target_name) == 0;
-    qm_migration m;
+    g_autoptr(qm_vault) vault = NULL;
+    const char *name = a->request->vm;
+    qm_migration m = {0};
 
-    measure(a, &m);
+    /* This node may not have the storage. */
+    if (qm__vm_ref_open(a->ctx, a->target, 0, &vault, NULL)) {
+        name = qm_vault_get_info(vault)->name;
+        measure(vault, &m);
+    }
     *ret = (qm_move_result){.outcome =
                                 moved ? QM_MOVE_ARRIVED : QM_MOVE_NOT_ARRIVED,
-                            .vm = g_strdup(a->request->vm),
+                            .vm = g_strdup(name),
                             .node = g_strdup(node),
                             .total_us = qm__now() - a->began};
     if (moved) {
