@@ -160,7 +160,7 @@ DISTURBANCES = {
 
 # They outlast several monitors, so only some rounds have one.
 LONG_FAULTS = {
-    "stop-libvirtd": (1, "libvirtd is stopped, as by an upgrade", lambda r: {
+    "stop-libvirtd": (1, "libvirtd is away for about a minute", lambda r: {
         "node": r.choice(("host", "host", "x")), "for": ms(r, 35000, 70000)}),
 }
 
