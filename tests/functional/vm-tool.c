@@ -17,6 +17,10 @@
 #include "domain/domxml.h"
 #include "image/stream.h"
 #include "base/timeouts.h"
+#include "base/spawn.h"
+#include "virt/handles.h"
+#include "virt/summary-cache.h"
+#include "virt/vm-copy.h"
 #include "virt/vm.h"
 
 #define CHUNK (1024 * 1024)
@@ -302,14 +306,45 @@ do_restore(step *s, GError **error)
     return ok;
 }
 
+/* changes NAME COMMAND...: the cached summary follows the command at once. */
+static bool
+do_changes(step *s, GError **error)
+{
+    g_autoptr(virConnect) conn = virConnectOpen("qemu:///system");
+    g_autoptr(virDomain) domain = NULL;
+    g_autofree char *before = NULL, *cached = NULL, *now = NULL, *err = NULL;
+    bool active;
+    int code;
+
+    if (!argument(s, 2, error))
+        return false;
+    domain = virDomainLookupByName(conn, s->arg[0]);
+    if (domain == NULL)
+        return fail(s->arg[0], error);
+    active = virDomainIsActive(domain) == 1;
+    before = qm__domain_summary_cached(domain, active);
+    if (!qm__spawn((const char *const *) s->arg + 1, s->deadline, &code, NULL,
+                   &err, error))
+        return false;
+    if (code != 0)
+        return qm__spawn_failed(s->arg[1], "change it", code, err, error);
+    cached = qm__domain_summary_cached(domain, active);
+    now = qm__domain_summary(domain);
+    puts(g_strcmp0(before, now) == 0   ? "unchanged"
+         : g_strcmp0(cached, now) == 0 ? "noticed"
+                                       : "stale");
+    return true;
+}
+
 static const struct {
     const char *name;
     bool (*run)(step *, GError **);
 } steps[] = {
-    {"state", do_state},   {"create", do_create},   {"suspend", do_suspend},
-    {"resume", do_resume}, {"destroy", do_destroy}, {"shutdown", do_shutdown},
-    {"save", do_save},     {"restore", do_restore}, {"user", do_user},
-    {"secret", do_secret}, {"memory", do_memory},   {"speed", do_speed},
+    {"state", do_state},     {"create", do_create},   {"suspend", do_suspend},
+    {"resume", do_resume},   {"destroy", do_destroy}, {"shutdown", do_shutdown},
+    {"save", do_save},       {"restore", do_restore}, {"user", do_user},
+    {"secret", do_secret},   {"memory", do_memory},   {"speed", do_speed},
+    {"changes", do_changes},
 };
 
 static bool run_step(step *s, const char *name, GError **error);
