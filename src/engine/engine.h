@@ -30,7 +30,7 @@ typedef struct {
     int64_t timeout_ms;   /* 0: the default */
     qm_report report;     /* may be NULL */
     void *report_opaque;
-    bool urgent;    /* storage that denies access is not waited for */
+    bool urgent;    /* a source waits for this node to get ready */
     bool names_log; /* once open, log lines name the VM and this node */
     bool routine; /* a recurring monitor, while quickmigd watches for changes */
     bool scheduled; /* it is one of Pacemaker's actions */

@@ -75,8 +75,9 @@ open_vault(qm_engine *e, GError **error)
         .chap_secret = e->vault_secret,
         .node_id = (uint16_t) qm__cluster_self(e->cluster)->id,
     };
+    int64_t deadline = qm__transport_ready_by(e, qm__engine_call(e, e->t.end));
 
-    if (!qm_vault_open(&params, qm__engine_call(e, e->t.end), &e->vault, error))
+    if (!qm_vault_open(&params, deadline, &e->vault, error))
         return false;
     qm__address_note(e->params.vault, qm__engine_uuid(e));
     return true;
@@ -113,8 +114,9 @@ static bool
 patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
           GError **error)
 {
-    qm_patience patience = {
-        .known = known, .urgent = e->urgent, .until = e->t.storage};
+    qm_patience patience = {.known = known,
+                            .urgent = e->urgent,
+                            .until = qm__transport_ready_by(e, e->t.storage)};
     int reported = -1;
 
     for (;;) {

@@ -278,13 +278,16 @@ can_read(qm_engine *e, const qm_message *offer, GError **error)
 bool
 qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
 {
+    int64_t until = qm__transport_ready_by(e, qm__engine_storage(e));
+
     qm__room_keep(qm__engine_uuid(e));
     if (!can_read(e, offer, error) || !qm__engine_note(e, 0, error) ||
         !qm__firmware_fetch(e, false, error) ||
         !qm__disks_need_notes(e, error) ||
-        !qm__disks_standby(e, qm__engine_storage(e), error) ||
+        !qm__disks_standby(e, until, error) ||
         !qm__disks_check_identity(e, qm__engine_call(e, e->t.end), error))
         return false;
+    e->urgent = false;
     qm__engine_need_fencing(e);
     qm__engine_recall_disks(e);
     qm__vault_prepare(e->vault);

@@ -54,6 +54,14 @@ qm__transport_patience(const qm_engine *e)
     return e->t.call / 2;
 }
 
+int64_t
+qm__transport_ready_by(const qm_engine *e, int64_t deadline)
+{
+    int64_t limit = e->began + qm__transport_patience(e) / 8 * 7;
+
+    return e->urgent ? MIN(limit, deadline) : deadline;
+}
+
 bool
 qm__transport_not_ready(qm_engine *e, const char *what, GError **error)
 {

@@ -49,6 +49,9 @@ bool qm__transport_may_run(qm_engine *e, char **ret_why, GError **error);
 bool qm__transport_may_pause(qm_engine *e, const char *why, GError **error);
 /* How long the destination may be silent or make no progress, µs. */
 int64_t qm__transport_patience(const qm_engine *e);
+/* @deadline, or an earlier one while a source waits for this node to get ready:
+ * it should learn the cause before it gives up. */
+int64_t qm__transport_ready_by(const qm_engine *e, int64_t deadline);
 /* Fails with CANCELLED, because of what the destination does: @what. */
 bool qm__transport_not_ready(qm_engine *e, const char *what, GError **error);
 /* The destination, if it loads the image while that is written, or is about to.

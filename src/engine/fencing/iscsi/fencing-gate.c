@@ -111,6 +111,7 @@ start_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
            int64_t deadline, GError **error)
 {
     qm_patience patience = {.known = qm__disk_is_known(e, disk),
+                            .urgent = e->urgent,
                             .until = deadline};
     GError *why = NULL;
 
