@@ -271,7 +271,8 @@ migrate_to_step(qm_agent *a, GError **error)
 static void
 settle_move(qm_agent *a, const GError *error)
 {
-    (void) qm__engine_settle_move(a->engine); /* else Pacemaker stops it */
+    if (!qm__engine_settle_move(a->engine)) /* Pacemaker stops it */
+        qm__after_failed_migration(a);
 }
 
 ocf_code

@@ -78,8 +78,12 @@ void qm__agent_reason(const qm_agent *agent, const char *reason);
 
 /* failed-monitor.c.  @ended: the guest does not run any more. */
 void qm__after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline);
-/* After a failed probe.  True: it should only say that the guest is here. */
+
+/* ignored-failures.c.  After a failed probe; true: it should only say that the
+ * guest is here. */
 bool qm__probe_keeps_failing(const qm_agent *a);
+/* After a migrate_to whose failure Pacemaker is going to see. */
+void qm__after_failed_migration(const qm_agent *a);
 
 /* later.c: a start whose turn comes too late goes on without this process. */
 bool qm__start_later(qm_agent *agent, GError **error);

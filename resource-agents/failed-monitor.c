@@ -11,13 +11,10 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/cluster.h"
 #include "pacemaker/fail-count.h"
-#include "virt/vm.h"
 
-#define CANCEL_TIME  (5 * QM_S)  /* for Pacemaker to act on a report */
-#define RECORD_TIME  (20 * QM_S) /* for a reported failure to reach the CIB */
-#define QUERY_TIME   (5 * QM_S)
-#define PROBE_LOOP   (10 * QM_S)    /* between two probes that fail */
-#define PROBE_FAILED "probe-failed" /* note: when */
+#define CANCEL_TIME (5 * QM_S)  /* for Pacemaker to act on a report */
+#define RECORD_TIME (20 * QM_S) /* for a reported failure to reach the CIB */
+#define QUERY_TIME  (5 * QM_S)
 
 /* Pacemaker drops a failure whose failure-timeout ends during a long
  * transition, and its executor reports only a result that has changed. */
@@ -63,26 +60,4 @@ qm__after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline)
         /* A guest that is to stay off has no claim yet that dates its end. */
         (void) qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR);
     }
-}
-
-/* A probe has no fail count, so its failure expires by this node's clock.  If
- * that is behind, Pacemaker repeats the probe for ever instead of recovering.
- */
-bool
-qm__probe_keeps_failing(const qm_agent *a)
-{
-    g_auto(qm_local) note = {0};
-    int64_t age;
-
-    if (!qm__local_read(a->params.vault, &note, NULL) ||
-        qm__vm_started(note.uuid) == 0)
-        return false;
-    age = qm__note_age(note.uuid, PROBE_FAILED);
-    (void) qm__note_stamp(note.uuid, PROBE_FAILED, NULL); /* or fails again */
-    if (age >= PROBE_LOOP)
-        return false;
-    qm__warning("VM %s: Pacemaker has ignored its failed probe, so its next "
-                "monitor reports the failure; check this node's clock",
-                note.name);
-    return true;
 }

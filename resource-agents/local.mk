@@ -9,6 +9,7 @@ resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/actions.c \
 	resource-agents/agent.h \
 	resource-agents/failed-monitor.c \
+	resource-agents/ignored-failures.c \
 	resource-agents/failure.c \
 	resource-agents/later.c \
 	resource-agents/launch.c \

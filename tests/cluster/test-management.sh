@@ -53,6 +53,29 @@ wrong_clock() {
     on n1 crm_attribute --name unrelated --update 1
     cluster_idle
     vm_same_boot web
+    expired_migration
+}
+
+has_left_n3() {
+    [[ $(vm_node web) == n[12] ]]
+}
+
+# Direct migration fails without a migration_uri.
+expired_migration() {
+    say "a failed migration seems to have expired at once"
+    ends n1 0 quickmig set web stop_action=save
+    on n1 crm_resource -r web -p mode -v direct
+    on n1 crm_resource -r web --meta -p failure-timeout -v 600s
+    cluster_idle
+    on n1 crm_attribute --node n3 --name standby --update on
+    lab_wait_until 60 has_left_n3 || die "it stays on n3"
+    cluster_idle
+    vm_same_boot web
+    on n1 crm_attribute --node n3 --name standby --delete
+    on n1 crm_resource -r web -d mode
+    on n1 crm_resource -r web --meta -d failure-timeout
+    on n1 crm_resource --cleanup
+    cluster_idle
 }
 
 fencings_of_n3_are() { # COUNT
@@ -102,7 +125,20 @@ lost_name() {
     has_not_failed db
     say "a node that has never resolved it cannot take the VM"
     ends n1 4 quickmig move db n2
+    says "n2 \(aborted the migration\|cannot run it\): .*array"
     vm_same_boot db
+}
+
+cut_destination() {
+    local to=n2
+    say "a destination that cannot reach the array says so"
+    [[ $(vm_node web) != n2 ]] || to=n3
+    vm_remember web
+    lab cut "$to" storage
+    ends n1 4 quickmig move web "$to"
+    says "$to aborted the migration: .*10.78.0.254"
+    lab heal "$to"
+    vm_same_boot web
 }
 
 frozen_array() {
@@ -148,6 +184,6 @@ ends n1 0 quickmig protect web --vault "${VM_VAULT[web]}"
 ends n1 0 quickmig set web stop_action=shutdown
 cluster_idle
 [[ $# -gt 0 ]] || set -- frozen_array stopped_libvirtd returning_array wrong_clock lost_name \
-    fencing_in_the_future
+    cut_destination fencing_in_the_future
 for step; do "$step"; done
 say ok

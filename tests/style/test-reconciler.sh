@@ -18,6 +18,7 @@ grep -rlE --include='*.c' --exclude-dir=reconcile "\<qm__($CHANGES)\(" \
     src/node src/engine resource-agents | LC_ALL=C sort | diff -u /dev/fd/3 - 3<<'LIST'
 resource-agents/actions.c
 resource-agents/failed-monitor.c
+resource-agents/ignored-failures.c
 src/engine/action/postpone.c
 src/engine/definition/resource-size.c
 LIST
