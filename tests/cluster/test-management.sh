@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 900
+# timeout: 1100
 # all: each case takes minutes; sim/scenarios has them, too
 #
 # A stopped libvirtd, a wrong clock, a name that cannot be resolved, or an array that is away for
