@@ -243,6 +243,17 @@ right_to_receive(const qm_record *record, void *engine, GError **error)
                     qm_state_name(record->state));
 }
 
+/* A new offer kills the worker of an earlier one.  What that has loaded never
+ * ran here, because it would have set the marker first. */
+static bool
+is_left_by_worker(const qm_engine *e, qm_vm_state state)
+{
+    g_auto(qm_local) note = {0};
+
+    return state == QM_VM_PAUSED && e->record.state != QM_STATE_SAVED &&
+           qm__local_read(e->params.vault, &note, NULL) && note.generation == 0;
+}
+
 /* What has to be so before anything is touched here: an offer may be late, or
  * wrong.  An action that was cut off here is settled by start or stop. */
 static bool
@@ -263,6 +274,9 @@ may_begin(receiver *r, GError **error)
     if (!check_record(r, &begun, error) ||
         !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
         return false;
+    /* Once this image has begun, the domain may be the only copy. */
+    if (!begun && is_left_by_worker(e, state))
+        return qm__engine_clear(e, e->t.end, error);
     return state == QM_VM_NONE ||
            refuse(r, "a domain of this VM is active here", error);
 }
