@@ -34,14 +34,20 @@ is_pending(const qm_cib_action *a)
 }
 
 /* Pseudo-actions do not count: with a placement-strategy, every graph has one
- * for each node. */
+ * for each node.  Nor does a failure that has expired: if the clocks differ,
+ * the DC may leave it until its next cluster-recheck-interval. */
 static bool
 is_wanted(xmlNode *graph, const char *resource)
 {
-    return resource == NULL
-               ? qm__walk_element(graph, NULL, "rsc_op") != NULL ||
-                     qm__walk_element(graph, NULL, "crm_event") != NULL
-               : qm__walk_find(graph, "primitive", resource) != NULL;
+    static const char *const kinds[] = {"rsc_op", "crm_event"};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++)
+        QM_EACH_ELEMENT (action, graph, kinds[i])
+            if (!qm__walk_has(action, "operation", "clear_failcount") &&
+                (resource == NULL ||
+                 qm__walk_find(action, "primitive", resource) != NULL))
+                return true;
+    return false;
 }
 
 bool

@@ -111,10 +111,8 @@ class ChaosLab(benchlab.Lab):
         changed = setting.strategy != self.strategy
         if changed:
             self.set_strategy(setting.strategy)
-        skewed = setting.node
-        # Before 0.5.0, a failed migration is then repeated for ever.
-        if self.old and skewed == "n2" and setting.offset < 0:
-            skewed = "n1"
+        # Releases before 0.5.0 hang or loop if the clocks differ.
+        skewed = None if self.old else setting.node
         for node in self.nodes:
             offset = setting.offset if node == skewed else 0
             if offset != self.clock_offset(node):

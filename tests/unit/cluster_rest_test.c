@@ -35,6 +35,7 @@ what_is_rest(void **state)
         {CIB(""), A_STOP, false},
         {CIB(""), ONLY("pseudo_event operation='load_stopped_n1'"), true},
         {CIB(""), ONLY("crm_event operation='stonith'"), false},
+        {CIB(""), ONLY("crm_event operation='clear_failcount'"), true},
         {CIB(OP("start", "0", "-1")), NOTHING, false},
         /* A probe. */
         {CIB(OP("monitor", "0", "-1")), NOTHING, false},
