@@ -47,23 +47,32 @@ connect_blind(qm_engine *e, const qm_local *note, int64_t deadline,
                        error);
 }
 
-/* False: the processes prove nothing.  An @interrupted action may have left a
- * paused guest, and libvirt may still start one for it. */
+/* Can libvirt still start a guest for the @interrupted action?  A QEMU for a
+ * node that is not the owner yet starts paused, and only that action would
+ * resume it. */
 static bool
-state_by_process(const qm_engine *e, const uint8_t *uuid,
-                 const char *interrupted, qm_vm_state *ret)
+may_start_late(const qm_local *note, const char *interrupted)
 {
-    /* The last one's QEMU is paused, and only its worker would resume it. */
     static const char *const starts_none[] = {"migrate_to", "precopy",
                                               "receive", NULL};
+
+    return interrupted != NULL && note->generation != 0 &&
+           !g_strv_contains(starts_none, interrupted);
+}
+
+/* False: the processes prove nothing.  An @interrupted action may have left a
+ * paused guest. */
+static bool
+state_by_process(const qm_engine *e, const qm_local *note,
+                 const char *interrupted, qm_vm_state *ret)
+{
     bool runs;
 
     if (!qm__uri_is_local(e->params.hypervisor) ||
-        !qm__vm_has_process(uuid, &runs, NULL))
+        !qm__vm_has_process(note->uuid, &runs, NULL))
         return false;
-    if (runs
-            ? interrupted != NULL || qm__pause_is_ours(uuid)
-            : interrupted != NULL && !g_strv_contains(starts_none, interrupted))
+    if (runs ? interrupted != NULL || qm__pause_is_ours(note->uuid)
+             : may_start_late(note, interrupted))
         return false;
     *ret = runs ? QM_VM_RUNNING : QM_VM_NONE;
     return true;
@@ -87,7 +96,7 @@ find_state(qm_engine *e, const qm_local *note, qm_vm_state *ret, GError **error)
     g_clear_pointer(&e->vm, qm__vm_close);
     if (why->code == QM_ERROR_TIMEOUT)
         hung = qm__outage_of_node();
-    if (hung != NULL || !state_by_process(e, note->uuid, interrupted, ret))
+    if (hung != NULL || !state_by_process(e, note, interrupted, ret))
         return qm__propagate(error, &why);
     if (*ret == QM_VM_RUNNING && qm__same(e->action, "monitor"))
         qm__libvirt_outage_seen(why);
@@ -174,7 +183,7 @@ end_guest(qm_engine *e, const qm_local *note, GError **error)
             qm__vm_kill(note->uuid, reason) > 0)
             qm__engine_report(e, "destroy", "QEMU killed without libvirt: %s",
                               qm__kill_reason_text(reason));
-        if (state_by_process(e, note->uuid, interrupted, &state) &&
+        if (state_by_process(e, note, interrupted, &state) &&
             state == QM_VM_NONE)
             return true;
     }
