@@ -50,7 +50,9 @@ qmp cont || fail "not resumed"
 guest_goes_on
 
 step "its gate dies, and the next one finishes what was under way"
-kill -KILL "$(field pid)"
+pid=$(field pid)
+kill -KILL "$pid"
+wait_until 5 gone "$pid" || fail "the gate runs on" # until then it has its lock
 serve
 guest_goes_on
 
