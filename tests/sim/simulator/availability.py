@@ -19,9 +19,10 @@ FAILOVER_BEGINS = 60            # from the failure to a QEMU on another node
 RECOVERY = 1000                 # the longest back-off, and one start
 TIDY = 120
 
+# A move gives its constraint the score INFINITY if the VM needs it to stay.
 LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
              "//rsc_location[contains(@id, '-reboot-here') or "
-             "starts-with(@id, 'cli-')] | "
+             "starts-with(@id, 'cli-') and not(@score='INFINITY')] | "
              "//rsc_order[starts-with(@id, 'quickmig-hold-')] | "
              "//nvpair[@name='terminate' or @name='is-managed' or "
              "@name='maintenance' or @name='quickmig-vault-mover']")
