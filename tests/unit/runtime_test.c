@@ -6,10 +6,6 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -21,6 +17,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "engine/local.h"
+#include "unit.h"
 
 static const uint8_t vm[QM_UUID_LEN] = {0xaa, 1, 2, 3, 4, 5, 6, 7,
                                         8,    9, 1, 2, 3, 4, 5, 0xbb};
