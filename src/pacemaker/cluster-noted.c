@@ -140,6 +140,14 @@ qm__noted_boot(const char *node)
     return g_key_file_get_string(file, BOOT, ID, NULL);
 }
 
+char *
+qm__noted_fenced_boot(const char *node)
+{
+    g_autoptr(GKeyFile) file = load(node);
+
+    return g_key_file_get_string(file, FENCED, ID, NULL);
+}
+
 bool
 qm__noted_ends(const char *boot_value, int64_t fenced_us)
 {

@@ -79,6 +79,8 @@ void
 qm__noted_fencing(const char *node, int64_t *ret_fenced_us, uint8_t *ret_boot);
 /* The boot of @node that was seen here last; NULL: none.  The caller frees. */
 char *qm__noted_boot(const char *node);
+/* The same for the boot that the last noted fencing has ended. */
+char *qm__noted_fenced_boot(const char *node);
 /* Pure: can a fencing that ended then have ended this boot, as its node has
  * published it, and not the one before? */
 bool qm__noted_ends(const char *boot_value, int64_t fenced_us);

@@ -84,6 +84,37 @@ noted_fencing(const char *node)
     return fenced_us;
 }
 
+/* Does the log have the fencing in this node's note, and a return after it? */
+static bool
+is_note_recorded(const qm_inspection *in, const char *node)
+{
+    g_autofree char *ended = qm__noted_fenced_boot(node);
+    const qm_ev *last = last_change(in, node);
+
+    if (ended == NULL || last == NULL || last->type != QM_EV_NODE_RETURNED ||
+        *last->boot == '\0')
+        return false;
+    QM_EACH_IN (const qm_ev, ev, in->log)
+        if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
+            qm__same(ev->boot, ended))
+            return true;
+    return false;
+}
+
+/* The last date in the note or in @history that may be news; 0: none. */
+static int64_t
+last_fencing(const qm_inspection *in, const char *node,
+             const qm_fencings *history)
+{
+    int64_t noted_us = noted_fencing(node);
+
+    if (!is_note_recorded(in, node))
+        return MAX(noted_us, history->last_us);
+    if (history->last_us != noted_us)
+        return history->last_us;
+    return history->past_us != noted_us ? history->past_us : 0;
+}
+
 int64_t
 qm__node_new_fencing(const qm_inspection *in, const qm_cib *cib,
                      const qm_status_node *n, int64_t left, int64_t deadline)
@@ -101,7 +132,7 @@ qm__node_new_fencing(const qm_inspection *in, const qm_cib *cib,
         return 0;
     (void) qm__fencing_history(n->name, deadline, &history,
                                NULL); /* or in the next round */
-    fenced_us = MAX(noted_fencing(n->name), history.last_us);
+    fenced_us = last_fencing(in, n->name, &history);
     if (is_later_than_log(in, n->name, fenced_us) &&
         has_ended_last_boot(last, left, fenced_us))
         return fenced_us;
@@ -113,7 +144,7 @@ qm__node_new_note(const qm_inspection *in, const qm_cib *cib, const char *node)
 {
     const char *boot = qm__cib_transient(cib, node, QM_ATTRIBUTE_BOOT);
     const qm_ev *last = last_change(in, node);
-    int64_t fenced_us = noted_fencing(node);
+    int64_t fenced_us = last_fencing(in, node, &(qm_fencings){0});
 
     if (has_returned_in(last, boot) || is_outage_recorded(last, boot != NULL))
         return 0;
