@@ -56,15 +56,26 @@ has_attribute() { # NODE NAME
     grep -q "name=\"$2\"" <<<"$state"
 }
 
-# A stopped QEMU holds the migration for as long as the test needs.
+# A survey gives way to a migration for a minute, unless it lacks this file.
+# quickmigd's own survey may write it again.
+hurried_survey_has_ended() { # PID
+    on n3 rm -f /run/quickmig/survey/bans
+    ! kill -0 "$1" 2>/dev/null
+}
+
+# A stopped QEMU holds the migration for up to a minute.
 attributes() {
+    local survey
     wait_for_cluster 60 has_attribute n3 quickmig-facts || die "n3 publishes nothing"
     on n3 attrd_updater --name quickmig-rating-gone --update 1
     on n3 attrd_updater --name quickmig-facts --delete
     begin_slow_move 3
     lab_wait_until 30 on "$TO" pkill -STOP qemu-system || die "no QEMU on $TO"
     on n3 cibadmin --query --xpath //transient_attributes >"$OUT.before"
-    on n3 quickmigd --survey
+    on n3 quickmigd --survey &
+    survey=$!
+    lab_wait_until 30 hurried_survey_has_ended $survey || die "the survey does not end"
+    wait $survey
     with_all doctor_is_answered
     on n3 cibadmin --query --xpath //transient_attributes | diff "$OUT.before" - ||
         die "attributes changed during the migration"
