@@ -155,7 +155,6 @@ tool n1 $no "" gone n2 "$(boot_of n2)" "$(now)" 9 $UUID 20
 [[ $(boot_of n2) != "$boot" ]] || fail "same boot identity after a reboot"
 
 step "daemons that hang"
-hangs corosync self
 hangs pacemaker-fenced gone n2 "$boot" "$(now)" 5 $UUID 2
 hangs pacemaker-attrd shutting-down
 hangs pacemaker-based gone n2 "$boot" "$(now)" 5 $UUID 2
@@ -173,4 +172,8 @@ tool n1 $no "fencing of n3 is in progress\|was not fenced since" \
     gone n3 "$(boot_of n3)" "$written" 4 $UUID 20
 SECONDS_MAX=20 tool n1 $no "n3" wait-gone n3 "$(boot_of n3)" "$written" 4 $UUID 8
 tool n3 $no "" quorate
+
+# Only now that fencing fails: the other nodes may lose n1 meanwhile.
+step "corosync hangs"
+hangs corosync self
 step "ok"
