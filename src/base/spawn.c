@@ -36,6 +36,7 @@ typedef struct {
 typedef struct {
     const char *const *argv;
     const char *input;          /* NULL: none */
+    const char *file;           /* the text of QM_SPAWN_FILE, or NULL */
     char **environment;         /* NULL: ours, and our directory */
     GSpawnChildSetupFunc setup; /* may be NULL */
     const char *hidden;         /* a variable that it does not get, or NULL */
@@ -137,10 +138,11 @@ need_exit_codes(void)
 }
 
 /* Unlike GLib's fork(), this neither copies the page tables nor stops the
- * caller's other threads.  @fds: its descriptors 0 to 2.  Returns an errno. */
+ * caller's other threads.  @fds: its descriptors 0 to 3.  Returns an errno. */
 static int
-spawn_plain(const program *p, const int fds[3], pid_t *ret_pid)
+spawn_plain(const program *p, const int fds[4], pid_t *ret_pid)
 {
+    int count = fds[3] >= 0 ? 4 : 3;
     g_auto(GStrv) reduced = p->hidden != NULL
                                 ? g_environ_unsetenv(g_get_environ(), p->hidden)
                                 : NULL;
@@ -155,12 +157,12 @@ spawn_plain(const program *p, const int fds[3], pid_t *ret_pid)
     (void) sigfillset(&defaults);
     (void) posix_spawnattr_setsigdefault(&attributes, &defaults);
     (void) posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-    for (int i = 0; i < 3 && code == 0; i++)
+    for (int i = 0; i < count && code == 0; i++)
         code = fds[i] >= 0 ? posix_spawn_file_actions_adddup2(&files, fds[i], i)
                            : posix_spawn_file_actions_addopen(
                                  &files, i, "/dev/null", O_RDONLY, 0);
     if (code == 0)
-        code = posix_spawn_file_actions_addclosefrom_np(&files, 3);
+        code = posix_spawn_file_actions_addclosefrom_np(&files, count);
     if (code == 0)
         code = posix_spawnp(ret_pid, p->argv[0], &files, &attributes,
                             (char *const *) p->argv,
@@ -171,7 +173,7 @@ spawn_plain(const program *p, const int fds[3], pid_t *ret_pid)
 }
 
 static bool
-spawn(const program *p, const int fds[3], pid_t *ret_pid, GError **error)
+spawn(const program *p, const int fds[4], pid_t *ret_pid, GError **error)
 {
     g_autoptr(GError) why = NULL;
     int code = 0;
@@ -195,25 +197,26 @@ static bool
 start(const program *p, pid_t *ret_pid, stream streams[2], GError **error)
 {
     const char *const *argv = p->argv;
-    /* Both pipes, and the child's standard input. */
-    int fds[5] = {-1, -1, -1, -1, -1};
+    /* Both pipes, the child's standard input, and its file. */
+    int fds[6] = {-1, -1, -1, -1, -1, -1};
 
     need_exit_codes();
     if (pipe2(fds, O_CLOEXEC) < 0 || pipe2(fds + 2, O_CLOEXEC) < 0 ||
-        (p->input != NULL && (fds[4] = qm__input_file(p->input)) < 0)) {
+        (p->input != NULL && (fds[4] = qm__input_file(p->input)) < 0) ||
+        (p->file != NULL && (fds[5] = qm__input_file(p->file)) < 0)) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot run %s: %s", argv[0],
                     g_strerror(errno));
-        close_all(fds, 5);
+        close_all(fds, G_N_ELEMENTS(fds));
         return false;
     }
-    if (!spawn(p, (int[]){fds[4], fds[1], fds[3]}, ret_pid, error)) {
-        close_all(fds, 5);
+    if (!spawn(p, (int[]){fds[4], fds[1], fds[3], fds[5]}, ret_pid, error)) {
+        close_all(fds, G_N_ELEMENTS(fds));
         return false;
     }
     streams[0].fd = fds[0];
     streams[1].fd = fds[2];
     fds[0] = fds[2] = -1;
-    close_all(fds, 5);
+    close_all(fds, G_N_ELEMENTS(fds));
     return true;
 }
 
@@ -290,6 +293,15 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
 {
     return qm__spawn_in(NULL, argv, input, deadline, ret_exit, ret_out, ret_err,
                         error);
+}
+
+bool
+qm__spawn_with_file(const char *const *argv, const char *input,
+                    const char *file, int64_t deadline, int *ret_exit,
+                    char **ret_out, char **ret_err, GError **error)
+{
+    return run(&(program){.argv = argv, .input = input, .file = file}, deadline,
+               ret_exit, ret_out, ret_err, error);
 }
 
 bool

@@ -21,6 +21,12 @@ bool qm__spawn(const char *const *argv, int64_t deadline, int *ret_exit,
 bool
 qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
               int *ret_exit, char **ret_out, char **ret_err, GError **error);
+/* qm__spawn_fed() with a second text, unless @file is NULL.  The program finds
+ * it at this path.  Nothing is written to a disk, or left after a kill. */
+#define QM_SPAWN_FILE "/dev/fd/3"
+bool qm__spawn_with_file(const char *const *argv, const char *input,
+                         const char *file, int64_t deadline, int *ret_exit,
+                         char **ret_out, char **ret_err, GError **error);
 /* qm__spawn() without that environment variable. */
 bool qm__spawn_without(const char *variable, const char *const *argv,
                        int64_t deadline, int *ret_exit, char **ret_out,

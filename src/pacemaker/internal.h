@@ -105,7 +105,11 @@ const char *qm__library_program(void);
 bool
 qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
              int *ret_exit, char **ret_out, char **ret_err, GError **error);
-/* The same for crm_simulate on a copy of the cluster's CIB. */
+/* As qm__spawn_with_file(). */
+bool qm__tool_run_with_file(const char *const *argv, const char *input,
+                            const char *file, int64_t deadline, int *ret_exit,
+                            char **ret_out, char **ret_err, GError **error);
+/* qm__tool_run() for crm_simulate on a copy of the cluster's CIB. */
 bool qm__tool_simulate(const char *const *argv, const char *cib,
                        int64_t deadline, int *ret_exit, char **ret_out,
                        char **ret_err, GError **error);

@@ -10,12 +10,10 @@
  * a patch that is rejected is sent again with both versions.
  */
 #include "config.h"
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
-#include <glib/gstdio.h>
 #include "base/fail.h"
+#include "base/spawn.h"
 #include "base/xml-walk.h"
 #include "internal.h"
 #include "pacemaker/model/arena.h"
@@ -33,53 +31,20 @@ typedef struct {
     int64_t updates; /* -1: any */
 } cib_version;
 
-/* --- temporary files ----------------------------------------------------- */
-
-typedef char *temporary;
-
-static void
-remove_temporary(temporary path)
-{
-    (void) g_unlink(path); /* at worst a private file stays */
-    g_free(path);
-}
-
-G_DEFINE_AUTO_CLEANUP_FREE_FUNC(temporary, remove_temporary, NULL)
-
-/* There may be passwords of fence devices in it. */
-static bool
-write_temporary(const char *text, temporary *ret_path, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-    int fd = g_file_open_tmp("quickmig-cib-XXXXXX", ret_path, &why);
-
-    if (fd >= 0 && close(fd) == 0 &&
-        g_file_set_contents_full(*ret_path, text, -1,
-                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        return true;
-    return qm__fail(error, QM_ERROR_IO,
-                    "cannot serialize the cluster's configuration: %s",
-                    why != NULL ? why->message : g_strerror(errno));
-}
-
 /* --- patches ------------------------------------------------------------- */
 
 static bool
 make_patch(const char *before, const char *after, int64_t deadline,
            char **ret_patch, GError **error)
 {
-    g_auto(temporary) old = NULL, new = NULL;
-    const char *argv[] = {"crm_diff", "--original",   NULL, "--new",
-                          NULL,       "--no-version", NULL};
+    static const char *const argv[] = {"crm_diff", "--original", QM_SPAWN_FILE,
+                                       "--new",    "/dev/stdin", "--no-version",
+                                       NULL};
     g_autofree char *err = NULL;
     int code;
 
-    if (!write_temporary(before, &old, error) ||
-        !write_temporary(after, &new, error))
-        return false;
-    argv[2] = old;
-    argv[4] = new;
-    if (!qm__tool_run(argv, NULL, deadline, &code, ret_patch, &err, error))
+    if (!qm__tool_run_with_file(argv, after, before, deadline, &code, ret_patch,
+                                &err, error))
         return false;
     return code == 0 || code == 1 || /* there is a difference */
            qm__spawn_failed(argv[0], "compare configurations", code, err,
@@ -102,20 +67,20 @@ with_versions(const char *patch, const cib_version *from)
     return g_string_free(text, FALSE);
 }
 
-/* @file: a CIB to change instead of the cluster's; may be NULL.  CONFLICT: it
- * is newer than @from. */
+/* @cib: the text of a CIB to change instead of the cluster's; may be NULL.
+ * CONFLICT: it is newer than @from. */
 static bool
-send_patch(const char *file, const char *patch, const cib_version *from,
+send_patch(const char *cib, const char *patch, const cib_version *from,
            int64_t deadline, GError **error)
 {
-    g_autofree char *variable = g_strconcat("CIB_file=", file, NULL);
+    static const char variable[] = "CIB_file=" QM_SPAWN_FILE;
     g_autofree char *text = with_versions(patch, from), *err = NULL;
     const char *argv[] = {"env",     variable,     "cibadmin",
                           "--patch", "--xml-pipe", NULL};
     int code;
 
-    if (!qm__tool_run(file != NULL ? argv : argv + 2, text, deadline, &code,
-                      NULL, &err, error))
+    if (!qm__tool_run_with_file(cib != NULL ? argv : argv + 2, text, cib,
+                                deadline, &code, NULL, &err, error))
         return false;
     if (code == EXIT_OLD && from->epoch != QM_ANY_EPOCH)
         return qm__fail(error, QM_ERROR_CONFLICT,
@@ -205,20 +170,17 @@ static bool
 test_versions(const char *cib, const char *patch, cib_version at,
               int64_t deadline, GError **error)
 {
-    g_auto(temporary) file = NULL;
     g_autoptr(GError) why = NULL;
     cib_version stale = at;
 
     stale.epoch--;
-    if (!write_temporary(cib, &file, error))
-        return false;
-    if (send_patch(file, patch, &stale, deadline, &why))
+    if (send_patch(cib, patch, &stale, deadline, &why))
         return qm__fail(error, QM_ERROR_MISMATCH,
                         "cibadmin applies a patch for an outdated "
                         "configuration");
     if (why->code != QM_ERROR_CONFLICT)
         return qm__propagate(error, &why);
-    return send_patch(file, patch, &at, deadline, error);
+    return send_patch(cib, patch, &at, deadline, error);
 }
 
 bool

@@ -88,8 +88,9 @@ qm__library_call(const char *const *request, const char *input,
 }
 
 bool
-qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
-             int *ret_exit, char **ret_out, char **ret_err, GError **error)
+qm__tool_run_with_file(const char *const *argv, const char *input,
+                       const char *file, int64_t deadline, int *ret_exit,
+                       char **ret_out, char **ret_err, GError **error)
 {
     if (!only_reads(argv))
         qm__read_cache_flush();
@@ -97,8 +98,16 @@ qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
     if (qm__same(argv[0], "attrd_updater") && g_strv_contains(argv, "--all"))
         return qm__spawn_without("OCF_RESKEY_CRM_meta_on_node", argv, deadline,
                                  ret_exit, ret_out, ret_err, error);
-    return qm__spawn_fed(argv, input, deadline, ret_exit, ret_out, ret_err,
-                         error);
+    return qm__spawn_with_file(argv, input, file, deadline, ret_exit, ret_out,
+                               ret_err, error);
+}
+
+bool
+qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
+             int *ret_exit, char **ret_out, char **ret_err, GError **error)
+{
+    return qm__tool_run_with_file(argv, input, NULL, deadline, ret_exit,
+                                  ret_out, ret_err, error);
 }
 
 /* Loading the schema takes more than half of a small simulation, and the

@@ -19,7 +19,7 @@ violations() {
         case $file in
         src/pacemaker/tool.c | src/pacemaker/*.h) ;;
         src/pacemaker/*)
-            grep -lE '\<(qm__spawn(_fed)?|g_spawn_\w+|popen|system)\(' "$file"
+            grep -lE '\<(qm__spawn(_fed|_with_file)?|g_spawn_\w+|popen|system)\(' "$file"
             ;;
         *)
             grep -lE -e "\"(/[a-z/]*/)?($TOOLS)\"" \

@@ -80,7 +80,9 @@ class Tools:
         return self.cib.read_with(argv, call.input)
 
     def crm_diff(self, call, argv):
-        return run_tool.__wrapped__(argv, "", "", None)[:3]
+        argv = [f"/proc/{call.pid}/fd/3" if arg == "/dev/fd/3" else arg
+                for arg in argv]
+        return run_tool.__wrapped__(argv, call.input, "", None)[:3]
 
     def cibadmin(self, call, argv):
         if "--query" not in argv:
