@@ -97,6 +97,20 @@ interrupted_command_delays_no_failover(void **state)
 }
 
 static void
+protect_has_time_to_remove_its_duplicate(void **state)
+{
+    qm_node_view node = {.now = T0, .idle = true};
+    qm_vm_view managed = {.duplicate = true, .abandoned = true, .calm = true};
+    qm_vm_view guarded = {.duplicate = true, .abandoned = true};
+
+    for (int s = 0; s <= 2; s++, node.now += QM_S) {
+        decide(&node, &managed, &guarded);
+        assert_int_equal(managed.changes, QM_DO_DEDUPLICATE);
+        assert_int_equal(guarded.changes, s == 2 ? QM_DO_DEDUPLICATE : 0);
+    }
+}
+
+static void
 interrupted_command_is_retried_every_minute(void **state)
 {
     qm_node_view node = {.now = T0, .idle = true};
@@ -228,6 +242,7 @@ main(void)
         cmocka_unit_test(retries_wait),
         cmocka_unit_test(reboot_is_finished_after_its_stop),
         cmocka_unit_test(interrupted_command_delays_no_failover),
+        cmocka_unit_test(protect_has_time_to_remove_its_duplicate),
         cmocka_unit_test(interrupted_command_is_retried_every_minute),
         cmocka_unit_test(move_is_finished_after_a_quiet_minute),
         cmocka_unit_test(failover_needs_every_condition),

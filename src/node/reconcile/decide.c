@@ -157,6 +157,15 @@ may_finish(qm_backoff *b, bool urgent, int64_t now)
     return is_due(b, urgent, now) || age_of(b, now) >= RETRY_BLIND;
 }
 
+/* A protect that is still alive removes the duplicate in the update that makes
+ * the VM managed.  Getting ahead of it would cost a run of the scheduler. */
+static bool
+awaits_protect_command(qm_vm_view *vm, int64_t now)
+{
+    return vm->abandoned && !vm->calm &&
+           age_of(&vm->memo.operation, now) < PROBE_S * QM_S;
+}
+
 static void
 decide_leftovers(qm_node_view *node, qm_vm_view *vm)
 {
@@ -168,7 +177,7 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
 
     if (vm->duplicate || vm->postponed || finish != 0)
         again_in(node, vm->duplicate ? PROBE_S : BUSY_S);
-    if (vm->duplicate && node->idle)
+    if (vm->duplicate && !awaits_protect_command(vm, node->now) && node->idle)
         vm->changes |= QM_DO_DEDUPLICATE;
     if (vm->may_stop && node->idle)
         vm->changes |= QM_DO_RETRY_STOP;
