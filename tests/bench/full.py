@@ -232,7 +232,7 @@ def measure_side(kind, count, rounds):
             cluster.add_pool()
         samples = {"protect": [cluster.measure("protect")]}
         cluster.await_background_work()
-        samples["idle"] = [cluster.measure("idle")]
+        samples["idle"] = [cluster.measure("idle") for _ in range(rounds)]
         last = None
         for name in ("status", "crm_move", "move", "drain", "standby",
                      "failover") * rounds:
