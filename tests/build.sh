@@ -32,9 +32,11 @@ configure_in() { # DIR OPTION...
     shift
     mkdir -p "$dir"
     cd "$dir"
+    # Without a working compiler it exits with 77, which would count as a skip.
     [[ -e config.status ]] || "$QM_SRC/configure" --prefix=/usr \
         --libdir="/usr/lib/$(gcc -print-multiarch)" --sysconfdir=/etc \
-        --localstatedir=/var --runstatedir=/run --enable-gcc-warnings "$@"
+        --localstatedir=/var --runstatedir=/run --enable-gcc-warnings "$@" ||
+        exit 1
 }
 
 # Back traces need only -g1.

@@ -49,3 +49,7 @@ runs "a b c d e" "3 passed" --resume --all
 is_false grep omitted "$work/said" || fail "--all omits steps"
 echo >"$work/src/new.c"
 runs "a b c d e" "3 passed" --resume
+
+step "a build without a compiler fails, and is not skipped"
+expect_exit 1 env CC=false QM_BUILD="$work/no-cc" "$QM_SRC/tests/build.sh"
+grep -q 'C compiler cannot create' "$work/no-cc/config.log" || fail "another cause"
