@@ -13,7 +13,7 @@
     .slot = QM_SLOT_DATA, .rules = {QM_RULE_BESIDE, migration, QM_RULE_BESIDE}
 
 static const qm_job_row rows[QM_JOB_KINDS] = {
-    [QM_JOB_PLAIN] = {"a monitor or a command"},
+    [QM_JOB_PLAIN] = {.text = "a monitor or a command"},
     [QM_JOB_PROBE_OPEN] = {"a probe that opens the vault",
                            .target = QM_UNTIL_NODE_LEFT},
     [QM_JOB_ACTION] = {"an action, in its other phases",
