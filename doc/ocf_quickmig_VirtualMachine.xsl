@@ -71,9 +71,9 @@ it returns 6 if the domain has no channel for the guest agent.
 .SH "GUEST HEALTH CHECKS"
 The monitor checks every guest for a crash; see
 .BR on_guest_crash .
-With
+Unless
 .B health_check
-it also runs the
+is off, it also runs the
 .BR monitor_scripts ,
 or else asks the QEMU guest agent whether the guest is alive.
 For that the domain needs a channel for the agent, and the guest the package
@@ -88,7 +88,7 @@ qemu\-guest\-agent:
 A second monitor operation, at level 10 and with an interval of its own, also checks the
 guest, and restarts it unless
 .B health_check
-is
+is set to
 .BR report :
 .PP
 .nf

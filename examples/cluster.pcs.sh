@@ -15,7 +15,6 @@ pcs -f "$cib" resource defaults update resource-stickiness=200
 
 pcs -f "$cib" resource create web ocf:quickmig:VirtualMachine \
     vault=iscsi://web-vault@192.0.2.10/iqn.2026-01.org.example:web-vault/1 \
-    protect_networks=true on_storage_loss=failover \
     op start timeout=180s stop timeout=300s \
     monitor interval=10s timeout=30s \
     migrate_to timeout=300s migrate_from timeout=180s \
@@ -26,7 +25,6 @@ pcs -f "$cib" resource create web ocf:quickmig:VirtualMachine \
 pcs -f "$cib" resource create db ocf:quickmig:VirtualMachine \
     vault=iscsi://db-vault@192.0.2.10/iqn.2026-01.org.example:db-vault/1 \
     stop_action=shutdown on_restore_failure=block compress=lz4 \
-    protect_networks=true on_storage_loss=failover \
     op start timeout=180s stop timeout=300s \
     monitor interval=10s timeout=30s \
     migrate_to timeout=300s migrate_from timeout=180s \

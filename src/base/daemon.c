@@ -11,8 +11,8 @@
 #include "runtime.h"
 
 #define ANY_NODE     ""
-#define RUSH         "rush"   /* has the time when it ends */
-#define REQUEST      "probed" /* an older quickmigd watches this name, too */
+#define RUSH         "rush" /* has the time when it ends */
+#define REQUEST      "probed"
 #define SERVICE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 
 static bool

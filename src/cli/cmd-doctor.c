@@ -112,15 +112,13 @@ print_text(const cli_options *o, const cli_patient *p,
            GString *out)
 {
     g_autofree char *total = summary(findings, skipped);
-    /* Scripts may rely on the list that --all prints. */
-    bool passed = o->verbose || (o->all && !isatty(STDOUT_FILENO));
 
     for (int s = CLI_ERROR; s >= CLI_INFO; s--)
         QM_EACH_IN (const cli_finding, f, findings)
             if ((int) f->severity == s)
                 print_finding(f, nodes, out);
     print_silent(nodes, out);
-    for (size_t i = 0; passed && i < cli_n_checks; i++)
+    for (size_t i = 0; o->verbose && i < cli_n_checks; i++)
         if (worst_of(findings, &cli_checks[i]) == CLI_FINE)
             print_line(out, result_of(p, findings, &cli_checks[i]),
                        cli_checks[i].name, cli_checks[i].meaning);

@@ -262,7 +262,7 @@ cli_incidents(const cli_options *o, cli_output *out, GError **error)
 }
 
 void
-cli_incidents_print(bool wrap, GString *out)
+cli_incidents_print(GString *out)
 {
     g_autoptr(GPtrArray) log = qm__ev_log_load();
     g_autoptr(GPtrArray) incidents = select_incidents(log, false);
@@ -275,7 +275,7 @@ cli_incidents_print(bool wrap, GString *out)
         g_string_append_printf(out, "  %u earlier: see quickmig incidents\n",
                                earlier);
     for (guint i = earlier; i < incidents->len; i++)
-        print_incident(incidents->pdata[i], wrap, out);
+        print_incident(incidents->pdata[i], isatty(STDOUT_FILENO), out);
 }
 
 void

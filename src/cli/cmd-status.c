@@ -233,7 +233,6 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    cli_json_string(b, "mend", mend);
     cli_json_string(b, "fix", mend);
     json_builder_end_object(b);
 }
@@ -495,7 +494,7 @@ cli_status(const cli_options *o, cli_output *out, GError **error)
         if (o->json)
             cli_incidents_json(out->json);
         else
-            cli_incidents_print(cli_status_is_brief(o), out->text);
+            cli_incidents_print(out->text);
     }
     for (guint i = 0; i < looks->len; i++) {
         const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;

@@ -99,7 +99,7 @@ const cli_command cli_commands[] = {
      .handler = cli_pool_recover},
     {"status", "[VM]...", "Show the state of the cluster and its VMs",
      "On a terminal it shows the cluster's condition and the main columns.\n"
-     "With --wide, or in a pipe, it prints one table with all columns. Exit\n"
+     "With --wide, it prints one table with all columns. Exit\n"
      "code 1: a vault could not be read.",
      0, G_MAXUINT,
      CLI_OPTIONS(

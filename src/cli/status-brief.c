@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig status on a terminal.  What concerns all VMs comes first, and only
- * once.  Scripts get the table of cmd-status.c, so this form may change.
+ * quickmig status without --wide.  What concerns all VMs comes first, and only
+ * once.
  */
 #include "config.h"
 #include <string.h>
@@ -12,10 +12,17 @@
 
 #define WIDTH 100
 
+/* A pipe gets whole lines and names. */
+static unsigned
+width(void)
+{
+    return isatty(STDOUT_FILENO) ? WIDTH : G_MAXINT;
+}
+
 bool
 cli_status_is_brief(const cli_options *o)
 {
-    return !o->json && !o->wide && isatty(STDOUT_FILENO);
+    return !o->json && !o->wide;
 }
 
 static void
@@ -77,7 +84,7 @@ cli_brief_cluster(const qm_snapshot *cluster, GString *out)
     else if (blocker != NULL)
         g_string_append_printf(text, "  no VM can start: %s\n  fix: %s\n",
                                blocker->text, blocker->fix);
-    cli_wrap(text->str, WIDTH, out);
+    cli_wrap(text->str, width(), out);
 }
 
 /* --- problems ------------------------------------------------------------ */
@@ -142,7 +149,7 @@ print_problems(const qm_status_result *r, const char *title,
     }
     if (g_hash_table_size(seen) == 0)
         return false;
-    cli_wrap(text->str, WIDTH, out);
+    cli_wrap(text->str, width(), out);
     return true;
 }
 
@@ -253,7 +260,7 @@ cli_brief_vms(const qm_status_result *r, GString *out)
         cli_backup_print(vm, notes);
     }
     g_string_append_c(out, '\n');
-    cli_table_fit(t, WIDTH);
+    cli_table_fit(t, width());
     cli_table_print(t, out);
-    cli_wrap(notes->str, WIDTH, out);
+    cli_wrap(notes->str, width(), out);
 }

@@ -19,7 +19,7 @@ void cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene);
 void
 cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out);
 
-/* The form for a terminal: the cluster's condition, then storage and VMs. */
+/* The usual form: the cluster's condition, then storage and VMs. */
 bool cli_status_is_brief(const cli_options *o);
 void cli_brief_cluster(const qm_snapshot *cluster, GString *out);
 void cli_brief_vms(const qm_status_result *result, GString *out);

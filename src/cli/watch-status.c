@@ -92,7 +92,7 @@ show_brief(printed *p, const qm_status_update *u, bool vms_changed)
         return;
     g_string_assign(p->condition, text->str);
     cli_brief_vms(&u->all, text);
-    cli_incidents_print(true, text);
+    cli_incidents_print(text);
     cli_watch_show(text->str, false);
 }
 

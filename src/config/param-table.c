@@ -87,7 +87,6 @@ static const qm_parameter parameters[] = {
      .default_value = "block",
      .choices = "block boot",
      .reloadable = true,
-     .since = QM_RELEASE_0_1,
      .safest = "block",
      .shortdesc = "what to do if an external snapshot is unavailable",
      .longdesc =
@@ -102,7 +101,6 @@ static const qm_parameter parameters[] = {
      .default_value = "restart",
      .choices = "restart stop",
      .reloadable = true,
-     .since = QM_RELEASE_0_1,
      .shortdesc = "what to do if the guest shuts itself down",
      .longdesc =
          "Applies to a shutdown from inside the guest or by \"virsh "
@@ -116,7 +114,6 @@ static const qm_parameter parameters[] = {
      .default_value = "restart",
      .choices = "restart preserve ignore",
      .reloadable = true,
-     .since = QM_RELEASE_0_2,
      .safest = "preserve",
      .shortdesc = "what to do if the guest has crashed",
      .longdesc =
@@ -151,7 +148,6 @@ static const qm_parameter parameters[] = {
      .max = 3600,
      .reloadable = true,
      .unit = QM_UNIT_SECONDS,
-     .since = QM_RELEASE_LENIENT,
      .shortdesc = "seconds that later VMs wait after a cold boot",
      .longdesc =
          "After a cold boot, the start action takes this much longer, so that "
@@ -198,7 +194,6 @@ static const qm_parameter parameters[] = {
      .max = 99,
      .reloadable = true,
      .unit = QM_UNIT_PERCENT,
-     .since = QM_RELEASE_0_2,
      .shortdesc = "maximum CPU throttling in percent",
      .longdesc = "If a live migration does not converge, the guest's vCPUs "
                  "lose up to this percentage of their time until it ends. The "
@@ -209,7 +204,6 @@ static const qm_parameter parameters[] = {
      .default_value = "pause",
      .choices = "pause cancel",
      .reloadable = true,
-     .since = QM_RELEASE_0_2,
      .shortdesc = "what to do if downtime_limit cannot be met",
      .longdesc =
          "pause: pause the guest for the rest of the copy. cancel: cancel the "
@@ -220,7 +214,6 @@ static const qm_parameter parameters[] = {
     {.name = "migration_uri",
      .reloadable = true,
      .check = qm__migration_uri_check,
-     .since = QM_RELEASE_0_2,
      .if_invalid = "migrating through the vault",
      .shortdesc = "libvirt URI of the other nodes, for direct migration",
      .longdesc =
@@ -235,7 +228,6 @@ static const qm_parameter parameters[] = {
     {.name = "migration_address",
      .reloadable = true,
      .check = qm__migration_address_check,
-     .since = QM_RELEASE_0_2,
      .if_invalid = "migrating through the vault",
      .shortdesc = "host name of the other nodes on the migration network",
      .longdesc = "The host name to which a direct migration sends the memory, "
@@ -247,7 +239,6 @@ static const qm_parameter parameters[] = {
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
-     .since = QM_RELEASE_0_2,
      .safest = "true",
      .shortdesc = "encrypt direct migrations",
      .longdesc =
@@ -260,7 +251,6 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 64,
      .reloadable = true,
-     .since = QM_RELEASE_0_2,
      .shortdesc = "parallel connections of a direct migration",
      .longdesc = "The number of connections over which a direct migration "
                  "sends the memory. With 0, quickmig uses one. With more than "
@@ -272,7 +262,6 @@ static const qm_parameter parameters[] = {
      .max = 1000000,
      .reloadable = true,
      .unit = QM_UNIT_MIB_PER_S,
-     .since = QM_RELEASE_LENIENT,
      .shortdesc = "bandwidth limit of a migration in MiB/s",
      .longdesc =
          "Limits how fast a migration copies the memory while the guest runs, "
@@ -296,7 +285,6 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 16,
      .reloadable = true,
-     .since = QM_RELEASE_0_1,
      .shortdesc = "number of threads for save and restore",
      .longdesc =
          "The number of threads that copy, compress and encrypt the saved "
@@ -333,22 +321,20 @@ static const qm_parameter parameters[] = {
          "Takes effect at the next start or migration.",
      TEXT(network_map)},
     {.name = "protect_networks",
-     .default_value = "false",
+     .default_value = "true",
      .choices = "false true",
      .reloadable = true,
-     .since = QM_RELEASE_0_2,
      .shortdesc = "migrate away from a node whose uplink is down",
      .longdesc =
          "true: if the uplink of one of the VM's networks loses its carrier on "
          "the VM's node, the VM migrates to a node on which all its networks "
          "are connected. It stays if there is no such node. This requires "
-         "quickmigd. \"quickmig protect\" sets it to true.",
+         "quickmigd.",
      FLAG(protect_networks)},
     {.name = "on_storage_loss",
-     .default_value = "auto",
+     .default_value = "failover",
      .choices = "auto failover wait",
      .reloadable = true,
-     .since = QM_RELEASE_LENIENT,
      .safest = "wait",
      .shortdesc = "what to do if the VM's node loses a disk",
      .longdesc =
@@ -357,7 +343,7 @@ static const qm_parameter parameters[] = {
          "waits and keeps its memory. For disk files, the old node is fenced "
          "after its other VMs have migrated. This requires quickmigd. wait: "
          "always wait. auto: power the guest off if an iSCSI disk is lost, and "
-         "wait for other disks. \"quickmig protect\" sets failover.",
+         "wait for other disks.",
      ENUM(on_storage_loss, QM_ON_LOSS_AUTO, QM_ON_LOSS_FAILOVER,
           QM_ON_LOSS_WAIT)},
     {.name = "reconnect_limit",
@@ -391,7 +377,6 @@ static const qm_parameter parameters[] = {
      .default_value = "nbd",
      .choices = "nbd vhost-user",
      .reloadable = true,
-     .since = QM_RELEASE_0_1,
      .applies = "cold boot",
      .shortdesc = "protocol between QEMU and the gates",
      .longdesc =
@@ -399,18 +384,16 @@ static const qm_parameter parameters[] = {
          "gate serves the guest's virtio queues directly from shared guest "
          "memory, which is faster. It applies only to virtio disks without "
          "settings that QEMU implements (an error_policy other than stop, "
-         "iotune, encryption and so on); other disks use nbd. So does the "
-         "whole VM while any online node runs a quickmig without vhost-user "
-         "support. With vhost-user, libvirt cannot take snapshots or backups "
+         "iotune, encryption and so on); other disks use nbd. "
+         "With vhost-user, libvirt cannot take snapshots or backups "
          "of the disk, storage errors reach the guest instead of pausing it "
          "(if the storage is full, its I/O waits), and \"quickmig unprotect\" "
          "has to reboot the VM. Takes effect at the next cold boot.",
      FLAG(guest_queues)},
     {.name = "reserve_disks",
-     .default_value = "false",
+     .default_value = "true",
      .choices = "false true",
      .reloadable = true,
-     .since = QM_RELEASE_0_1,
      .safest = "true",
      .applies = "start or migration",
      .shortdesc = "reserve host-attached LUNs",
@@ -420,14 +403,12 @@ static const qm_parameter parameters[] = {
          "for the node that runs the VM, so that the storage rejects a failed "
          "node's writes. Disks that cannot be reserved (partitions, logical "
          "volumes, LUNs without persistent reservations) rely on node fencing "
-         "alone. All nodes must run a quickmig version that supports this "
-         "parameter. Takes effect at the next start or migration.",
+         "alone. Takes effect at the next start or migration.",
      FLAG(reserve_disks)},
     {.name = "health_check",
-     .default_value = "off",
+     .default_value = "report",
      .choices = "off report restart",
      .reloadable = true,
-     .since = QM_RELEASE_0_2,
      .safest = "report",
      .shortdesc = "health checks of the guest",
      .longdesc =
@@ -438,8 +419,8 @@ static const qm_parameter parameters[] = {
          "health_misses checks in a row, unless its agent has not answered "
          "since it booted. off: the health is unknown, unless the resource has "
          "a monitor operation with OCF_CHECK_LEVEL=10, which checks the guest "
-         "and restarts it even if its agent has never answered. \"quickmig "
-         "protect\" sets report for a VM with a guest agent channel.",
+         "and restarts it even if its agent has never answered. If the "
+         "parameter is not set, such an operation implies off.",
      ENUM(health_check, QM_CHECK_OFF, QM_CHECK_REPORT, QM_CHECK_RESTART)},
     {.name = "health_misses",
      .default_value = "3",
@@ -496,7 +477,6 @@ static const qm_parameter parameters[] = {
     {.name = "monitor_scripts",
      .reloadable = true,
      .check = qm__param_check_paths,
-     .since = QM_RELEASE_LENIENT,
      .if_invalid = "they are not run",
      .shortdesc = "health check programs to run on the host",
      .longdesc =

@@ -17,14 +17,6 @@ typedef enum {
     QM_UNIT_MIB_PER_S
 } qm_unit;
 
-/* The releases that differ in the parameters they accept. */
-typedef enum {
-    QM_RELEASE_EARLY, /* early 0.1.0; it also rejects unknown names */
-    QM_RELEASE_0_1,
-    QM_RELEASE_0_2,
-    QM_RELEASE_LENIENT /* understands units, and replaces invalid values */
-} qm_release;
-
 typedef struct {
     const char *name;
     const char *type;          /* OCF content type: string, integer, select */
@@ -35,7 +27,6 @@ typedef struct {
     bool required, unique;
     bool reloadable;     /* it can change without a restart */
     const char *applies; /* at the next such event; NULL: at once */
-    qm_release since;
     /* An invalid value of a tuning parameter is replaced by the default.  A
      * safety parameter has a @safest value, or a function that returns what can
      * safely be kept of the invalid one. */

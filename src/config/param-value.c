@@ -109,41 +109,6 @@ qm__parameter_parse(const qm_parameter *p, const char *value, char **ret_plain,
     return true;
 }
 
-/* For values that are younger than their parameter. */
-static qm_release
-first_release(const char *name, const char *plain)
-{
-    static const struct {
-        const char *name, *pattern;
-        qm_release since;
-    } values[] = {{"vault", "ceph:*", QM_RELEASE_0_2},
-                  {"mode", "direct", QM_RELEASE_0_2},
-                  {"shutdown_timeout", "0", QM_RELEASE_0_1}};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(values); i++)
-        if (strcmp(name, values[i].name) == 0 &&
-            g_pattern_match_simple(values[i].pattern, plain))
-            return values[i].since;
-    return QM_RELEASE_EARLY;
-}
-
-bool
-qm__parameter_suits(const char *name, const char *value, qm_release release)
-{
-    const qm_parameter *p = qm__parameter_find(name);
-    g_autofree char *plain = NULL;
-
-    if (release == QM_RELEASE_LENIENT)
-        return true;
-    if (p == NULL || p->since > release)
-        return release != QM_RELEASE_EARLY;
-    return qm__parameter_parse(p, value, &plain, NULL) &&
-           (p->kind == QM_PARAM_NUMBER
-                ? value[strspn(value, "0123456789")] == '\0'
-                : strcmp(value, plain) == 0) &&
-           first_release(name, plain) <= release;
-}
-
 /* --- for the table's rows ------------------------------------------------ */
 
 bool

@@ -8,16 +8,12 @@
  */
 #include "param-table.h"
 
-/* @ret_plain (may be NULL): @value in its one spelling and without a unit,
- * which is how earlier releases need it.  The caller frees. */
+/* @ret_plain (may be NULL): @value in its one spelling and without a unit.
+ * The caller frees. */
 bool qm__parameter_parse(const qm_parameter *p, const char *value,
                          char **ret_plain, GError **error);
 /* The index of @value in @p's choices; -1: it is NULL, or none of them. */
 int qm__parameter_choice(const qm_parameter *p, const char *value);
-/* Does the agent of @release run with @value?  If not, it exits with 6, and
- * Pacemaker stops the VM on all nodes. */
-bool
-qm__parameter_suits(const char *name, const char *value, qm_release release);
 
 /* For the table's rows. */
 bool qm__param_check_vault(const char *value, GError **error);

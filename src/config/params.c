@@ -143,6 +143,7 @@ parse(GHashTable *given)
     g_array_set_clear_func(c->problems, clear_problem);
     for (size_t i = 0; i < count; i++)
         store(c, &table[i], resolve(c, &table[i]));
+    c->params.health_check_set = g_hash_table_contains(given, "health_check");
     fall_back_to_vault(c);
     list_unknown(c);
     return c;

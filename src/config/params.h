@@ -64,6 +64,7 @@ typedef struct {
     bool protect_networks;
     qm_on_crash on_guest_crash;
     qm_check_mode health_check;
+    bool health_check_set; /* it is not the default */
     unsigned health_misses;
     unsigned health_timeout_s;
     unsigned health_grace_s;

@@ -93,7 +93,7 @@ member(JsonObject *o, const char *name)
 static void
 take_finding(GPtrArray *findings, JsonObject *o, const char *node)
 {
-    const char *mend = member(o, "mend");
+    const char *mend = member(o, "fix");
     cli_finding told = {.check = check_named(member(o, "check")),
                         .severity = severity_named(member(o, "severity")),
                         .subject = (char *) member(o, "subject"),
@@ -199,32 +199,25 @@ hear(cli_round *r, GPtrArray *nodes)
 static guint
 look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
 {
-    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GHashTable) copies = NULL;
     int64_t waited = qm__now() - r->asked;
     guint left = 0;
 
     hear(r, nodes);
-    if (!qm__cib_load(qm__deadline_in(HEARD), &cib, NULL))
-        return nodes->len; /* once more */
-    /* During a migration the answers do not reach the CIB. */
-    (void) qm__cluster_get_told(QM_TOLD_DOCTOR QM_PRIVATE_COPY,
-                                qm__deadline_in(HEARD), &copies, NULL);
+    /* Private attributes, because the CIB gets none during a migration. */
+    (void) qm__cluster_get_told(QM_TOLD_DOCTOR, qm__deadline_in(HEARD), &copies,
+                                NULL);
     QM_EACH_IN (cli_node, n, nodes) {
         const char *copy =
             copies != NULL ? g_hash_table_lookup(copies, n->name) : NULL;
-        const char *told;
 
         if (n->answered)
             continue;
-        told = qm__cib_transient(cib, n->name, QM_TOLD_DOCTOR);
-        if ((told != NULL &&
-             cli_round_take(told, r->question, n->name, findings, &n->error)) ||
-            (copy != NULL &&
-             cli_round_take(copy, r->question, n->name, findings, &n->error)))
+        if (copy != NULL &&
+            cli_round_take(copy, r->question, n->name, findings, &n->error))
             n->answered = true;
         else if (!n->heard && waited > HEARD)
-            fail(n, "its quickmigd does not answer, or is too old: run "
+            fail(n, "its quickmigd does not answer: run "
                     "quickmig doctor there");
         else if (waited > ANSWER)
             fail(n, "it timed out: run quickmig doctor there");

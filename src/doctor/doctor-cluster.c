@@ -349,7 +349,7 @@ cli_check_leftovers(cli_examination *x)
     }
 }
 
-/* Releases before 0.3.0 made one for each VM, so they are reported together. */
+/* There is usually one for each VM, so they are reported together. */
 static void
 report_start_orders(cli_examination *x, const char *first)
 {

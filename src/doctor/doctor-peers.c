@@ -83,18 +83,16 @@ compare_program(cli_examination *x, const char *node, const char *program,
              NULL);
 }
 
-/* Nodes of the first release do not tell theirs. */
 static void
 compare_quickmig(cli_examination *x, const char *node, const char *theirs)
 {
-    if (g_strcmp0(theirs, PACKAGE_VERSION) == 0)
+    if (theirs == NULL || strcmp(theirs, PACKAGE_VERSION) == 0)
         return;
     cli_find(x, CLI_WARNING, node,
              g_strdup_printf("it has quickmig %s, and %s has " PACKAGE_VERSION
                              ": VMs can migrate between them, but the older "
                              "one lacks the newer one's safeguards",
-                             theirs != NULL ? theirs : "of an early version",
-                             cli_self_name(x->patient)),
+                             theirs, cli_self_name(x->patient)),
              g_strdup("install the same package on both; no VM is touched"));
 }
 

@@ -165,9 +165,9 @@ static void
 check_channel(cli_examination *x, const qm_vm_report *vm)
 {
     const char *id = vm->target->resource;
-    const char *mode = qm__config_value(vm->target->config, "health_check");
+    const char *mode = qm__config_given(vm->target->config, "health_check");
 
-    if (vm->error == NULL && !vm->dom->has_agent &&
+    if (mode != NULL && vm->error == NULL && !vm->dom->has_agent &&
         qm__params_ping_agent(qm__vm_params(vm->target)) &&
         qm__vm_params(vm->target)->health_check != QM_CHECK_OFF)
         cli_find(x, CLI_WARNING, id,

@@ -14,7 +14,6 @@
 #include "vault/vault-address.h"
 #include "ops/diagnose/outage.h"
 
-#define RATING_MAX 100 /* of an earlier quickmigd: at most that much score */
 #define STICKINESS 200
 
 /* The operations that a VM needs, and what a VM without memory needs. */
@@ -41,38 +40,16 @@ look_of(const cli_patient *p, const char *id)
 
 /* --- the resource -------------------------------------------------------- */
 
-/* Is there a rule that scores it by its rating? */
-static bool
-is_rated(const cli_patient *p, const char *id)
-{
-    g_autofree char *attribute = g_strconcat("quickmig-rating-", id, NULL);
-
-    QM_EACH (c, p->cib->constraints)
-        QM_EACH (n, c->rules)
-            if (qm__same(n->score_attribute, attribute))
-                return true;
-    return false;
-}
-
 void
 cli_check_stickiness(cli_examination *x, const qm_cib_rsc *n)
 {
     const cli_patient *p = x->patient;
     const char *value = qm__cib_meta(p->cib, n, "resource-stickiness");
-    gint64 stickiness = qm__cib_score(value);
-    char *text = NULL;
 
-    if (stickiness <= 0)
-        text = g_strdup("its resource-stickiness is 0: it is moved back each "
-                        "time a node returns or a constraint is removed");
-    else if (stickiness <= RATING_MAX && is_rated(p, n->id))
-        text = g_strdup_printf(
-            "its resource-stickiness is %" G_GINT64_FORMAT
-            ", and ratings of an earlier quickmigd go up to %d: in an "
-            "upgrade they can move the running VM",
-            stickiness, RATING_MAX);
-    if (text != NULL)
-        cli_find(x, CLI_WARNING, n->id, text,
+    if (qm__cib_score(value) <= 0)
+        cli_find(x, CLI_WARNING, n->id,
+                 g_strdup("its resource-stickiness is 0: it is moved back each "
+                          "time a node returns or a constraint is removed"),
                  g_strdup_printf("crm_resource --resource %s --meta "
                                  "--set-parameter resource-stickiness "
                                  "--parameter-value %d",

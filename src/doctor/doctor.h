@@ -274,7 +274,6 @@ void cli_check_timeouts(cli_examination *x, const qm_cib_rsc *n);
 void cli_check_on_fail(cli_examination *x, const qm_cib_rsc *n);
 void cli_check_guest_agent(cli_examination *x, const qm_cib_rsc *n);
 void cli_check_storage_loss(cli_examination *x, const qm_vm_report *vm);
-void cli_check_old_nodes(cli_examination *x, const qm_vm_report *vm);
 void cli_check_failures(cli_examination *x);
 void cli_check_vaults(cli_examination *x);
 void cli_check_vault_size(cli_examination *x, const qm_vm_report *look);

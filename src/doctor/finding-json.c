@@ -24,7 +24,6 @@ add_finding(JsonBuilder *b, const cli_finding *f)
     add_string(b, "severity", cli_severity_name(f->severity));
     add_string(b, "subject", f->subject);
     add_string(b, "text", f->text);
-    add_string(b, "mend", f->mend); /* its name before 0.2.0 */
     add_string(b, "fix", f->mend);
     if (f->nodes != NULL) {
         json_builder_set_member_name(b, "nodes");

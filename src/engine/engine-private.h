@@ -209,10 +209,6 @@ bool qm__disks_check_identity(qm_engine *e, int64_t deadline, GError **error);
 /* Notes what is new in the vault, which is acquired.  That it fails is only
  * reported. */
 void qm__disks_note_identity(qm_engine *e);
-/* Keeps nodes of the first version from a VM whose memory they could not load,
- * while it is saved: see qm__disk_notes_bar().  It has a disk with a gate. */
-void qm__disks_bar(qm_engine *e);
-void qm__disks_unbar(qm_engine *e);
 
 /* --- integrity/vault-mount.c: storage that Pacemaker moves ---------------- */
 
@@ -370,11 +366,6 @@ bool qm__engine_boot(qm_engine *e, GError **error);
 /* @xml with the names that the networks have here. */
 bool qm__engine_map_xml(qm_engine *e, const char *xml, char **ret_xml,
                         GError **error);
-/* Do gates serve the guest's own queues? */
-bool qm__engine_has_queues(qm_engine *e);
-/* UNSUPPORTED: @target could not continue a guest with such disks. */
-bool
-qm__engine_target_knows(qm_engine *e, const qm_node *target, GError **error);
 /* The vault's XML as this node's libvirt gets it for a boot. */
 bool qm__engine_boot_xml(qm_engine *e, char **ret_xml, GError **error);
 /* Starts it with that XML, behind gates that are there; its disks may change

@@ -4,8 +4,7 @@
  * Invariant: only the very process that has registered is killed.
  *
  * A record is "PID START-TIME:KIND PURPOSE", and its modification time is the
- * heartbeat.  A request is "PID DEADLINE".  Earlier releases use the same files
- * with fewer fields, so the jobs of both notice each other during an upgrade.
+ * heartbeat.  A request is "PID DEADLINE".
  */
 #include "config.h"
 #include <fcntl.h>
@@ -196,19 +195,6 @@ qm__job_is_asked(const uint8_t *uuid, qm_slot slot, int64_t *ret_deadline)
 
 /* --- reading a record ---------------------------------------------------- */
 
-/* Releases up to 0.4.0 do not record it. */
-static qm_job_kind
-guess_kind(const uint8_t *uuid, qm_slot slot, const record *r)
-{
-    g_autofree char *queued = qm__note_read(uuid, "later");
-
-    if (slot == QM_SLOT_DATA)
-        return QM_JOB_DATA_BACKUP;
-    if (queued != NULL && g_ascii_strtoll(queued, NULL, 10) == r->pid)
-        return QM_JOB_QUEUED_START;
-    return *r->purpose != '\0' ? QM_JOB_PRECOPY : QM_JOB_RECEIVE;
-}
-
 static bool
 find_kind(const char *name, qm_slot slot, qm_job_kind *ret)
 {
@@ -238,11 +224,7 @@ read_record(const uint8_t *uuid, qm_slot slot, record *r)
     if (pid <= 0 ||
         (slot == QM_SLOT_DATA && pid != qm__slot_holder(uuid, slot)))
         return false;
-    if (slot == QM_SLOT_DATA && r->started == 0)
-        r->started = start_time(pid);
-    if (!find_kind(kind, slot, &r->kind))
-        r->kind = guess_kind(uuid, slot, r);
-    return true;
+    return find_kind(kind, slot, &r->kind);
 }
 
 bool

@@ -163,8 +163,8 @@ read_if_of_vm(const char *url, const uint8_t *uuid, qm_local *ret_local)
     return true;
 }
 
-/* quickmigd asks for each of its VMs every two seconds, hence the index.  Older
- * releases do not write it. */
+/* quickmigd asks for each of its VMs every two seconds, hence the index.  It
+ * may be missing, if /run was full. */
 bool
 qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local)
 {

@@ -17,9 +17,8 @@ typedef struct {
     int64_t within; /* µs: it may be so much more or less */
 } qm_clock;
 
-/* @ret_clocks: qm_clock, of those that have answered before @deadline: a
- * quickmigd of the first release (eb2596c) does not.  IO, TIMEOUT: corosync is
- * not there. */
+/* @ret_clocks: qm_clock, of those that have answered before @deadline.  IO,
+ * TIMEOUT: corosync is not there. */
 bool qm__clocks_ask(int64_t deadline, GArray **ret_clocks, GError **error);
 /* In quickmigd: answers, if that is the question. */
 void qm__clocks_answer(qm_peer *peer, const qm_message *message);

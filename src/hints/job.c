@@ -119,6 +119,7 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, qemu),
     OF(qm_job, FIELD_U32, resets),
     OF(qm_job, FIELD_U64, versions),
+    OF(qm_job, FIELD_TEXT, text),
 };
 
 static const field offer_fields[] = {
@@ -131,34 +132,7 @@ static const field time_fields[] = {
     OF(qm_time, FIELD_U64, now_us),
 };
 
-/* Only written. */
-static const field param_fields[] = {
-    OF(qm_offer_params, FIELD_TEXT, vault),
-    OF(qm_offer_params, FIELD_TEXT, hypervisor),
-    OF(qm_offer_params, FIELD_TEXT, image_secret),
-    OF(qm_offer_params, FIELD_TEXT, network_map),
-    OF(qm_offer_params, FIELD_U32, reconnect_limit_s),
-    OF(qm_offer_params, FIELD_U32, downtime_limit_ms),
-    OF(qm_offer_params, FIELD_U32, allow_unfenced),
-};
-
 /* --- writing ------------------------------------------------------------- */
-
-static void
-tell_text(const char *value, char *to, size_t size)
-{
-    g_strlcpy(to, value != NULL ? value : "", size);
-}
-
-void
-qm__offer_tell(qm_offer_params *to, const char *vault, const char *hypervisor,
-               const char *image_secret, const char *network_map)
-{
-    tell_text(vault, to->vault, sizeof to->vault);
-    tell_text(hypervisor, to->hypervisor, sizeof to->hypervisor);
-    tell_text(image_secret, to->image_secret, sizeof to->image_secret);
-    tell_text(network_map, to->network_map, sizeof to->network_map);
-}
 
 static void
 add_text(JsonBuilder *b, const char *name, const char *value)
@@ -202,19 +176,6 @@ add_fields(JsonBuilder *b, const field *fields, size_t n, const void *from)
     }
 }
 
-/* Earlier releases drop a message whose "text" has QM_CAUSE_MAX bytes or more.
- */
-static void
-add_job_text(JsonBuilder *b, const qm_job *job)
-{
-    g_autofree char *brief = qm__reason_fit(job->text, QM_CAUSE_MAX - 1);
-
-    if (job->text[0] != '\0')
-        add_text(b, "text", brief);
-    if (strlen(job->text) >= QM_CAUSE_MAX)
-        add_text(b, "whole_text", job->text);
-}
-
 static bool
 has_offer(qm_message_kind kind)
 {
@@ -248,12 +209,8 @@ qm__message_to_json(const qm_message *m)
     json_builder_set_member_name(b, "live");
     json_builder_add_boolean_value(b, m->job.live);
     add_fields(b, job_fields, G_N_ELEMENTS(job_fields), &m->job);
-    add_job_text(b, &m->job);
-    if (has_offer(m->kind)) {
+    if (has_offer(m->kind))
         add_fields(b, offer_fields, G_N_ELEMENTS(offer_fields), &m->offer);
-        add_fields(b, param_fields, G_N_ELEMENTS(param_fields),
-                   &m->offer.params);
-    }
     if (has_time(m->kind))
         add_fields(b, time_fields, G_N_ELEMENTS(time_fields), &m->time);
     json_builder_end_object(b);
@@ -407,10 +364,6 @@ read_object(JsonObject *o, qm_message *m, GError **error)
     m->job.live = live != NULL && json_node_get_boolean(live);
     return get_fields(o, job_fields, G_N_ELEMENTS(job_fields), &m->job,
                       error) &&
-           get_text(o,
-                    json_object_has_member(o, "whole_text") ? "whole_text"
-                                                            : "text",
-                    m->job.text, sizeof m->job.text, error) &&
            (!has_offer(m->kind) ||
             get_fields(o, offer_fields, G_N_ELEMENTS(offer_fields), &m->offer,
                        error)) &&

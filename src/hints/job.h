@@ -14,7 +14,6 @@
  */
 #include <quickmig/error.h>
 #include <quickmig/record.h>
-#include "domain/edit/netmap.h"
 
 /* Where one side of a move stands.  The order is that of time. */
 typedef enum {
@@ -41,7 +40,7 @@ typedef enum { QM_SIDE_SOURCE, QM_SIDE_TARGET } qm_side;
 
 /* The destination's QEMU, in a migration through the vault. */
 typedef enum {
-    QM_QEMU_UNREPORTED, /* an older release */
+    QM_QEMU_UNREPORTED, /* it has not answered */
     QM_QEMU_STARTING,
     QM_QEMU_LOADING,
     QM_QEMU_STARVED, /* libvirt has read all that there is, and wants more */
@@ -60,7 +59,7 @@ typedef struct {
     char resource[QM_NAME_MAX]; /* cluster resource */
     uint64_t image_id;
     /* The source's monotonic clock.  A migration that fails before SAVING
-     * leaves its image ID to the next one.  Releases before 0.3.0 omit it. */
+     * leaves its image ID to the next one. */
     uint64_t attempt;
     qm_side side;
     uint32_t source, target; /* node ids */
@@ -87,36 +86,17 @@ typedef struct {
  * far as the reports tell. */
 int qm__job_compare(const qm_job *a, const qm_job *b);
 
-/* Sets the text, so that every release accepts the message.  May be NULL. */
+/* Sets the text, as one line that fits.  May be NULL. */
 void qm__job_set_text(qm_job *job, const char *text);
 
 /* A target that will not follow its source, but restores the VM when that has
  * ended it: it says why, and is not heard again. */
 bool qm__job_steps_aside(const qm_job *target);
 
-/* The resource's parameters: nodes of the first release (eb2596c) go by them,
- * so they are told as long as such nodes may be there.  They are never heard.
- */
-typedef struct {
-    char vault[1024];
-    char hypervisor[256];
-    char image_secret[64]; /* the name of one; empty: none */
-    char network_map[QM_NETMAP_MAX];
-    uint32_t reconnect_limit_s;
-    uint32_t downtime_limit_ms;
-    uint32_t allow_unfenced; /* 1: take targets without reservations */
-} qm_offer_params;
-
-/* Those that are text; NULL: not given. */
-void
-qm__offer_tell(qm_offer_params *to, const char *vault, const char *hypervisor,
-               const char *image_secret, const char *network_map);
-
 /* What a worker needs beside the job. */
 typedef struct {
     uint32_t timeout_ms; /* how long the move may take */
     char key_mark[8];    /* of the source's secret; see vault/image-secret.c */
-    qm_offer_params params;
 } qm_offer;
 
 typedef enum {
@@ -169,7 +149,7 @@ typedef struct {
 /* As JSON, one line.  Caller frees. */
 char *qm__message_to_json(const qm_message *message);
 /* Checks everything.  CORRUPT: not such a message; FORMAT: of a later
- * version.  @text need not be terminated.  offer.params stays empty. */
+ * version.  @text need not be terminated. */
 bool qm__message_from_json(const char *text, size_t length,
                            qm_message *ret_message, GError **error);
 

@@ -11,8 +11,7 @@
 #define LAST       (UINT64_C(8) << 20) /* with so many left it is awaited */
 #define TAIL_SHARE 4 /* after that, of what is copied in a second */
 #define TAIL_MIN   (UINT64_C(1) << 20)
-/* An older release does not report that its QEMU has started.  It has when more
- * is taken than pipes hold. */
+/* The destination's QEMU is loading once more is taken than pipes hold. */
 #define COLD_TAKEN (UINT64_C(6) << 20) /* bytes */
 
 /* How much will be left at the next mark? */

@@ -104,8 +104,7 @@ char *qm__image_writer_decision(qm_image_writer *w);
  * one call that nobody can cut short. */
 void qm__image_writer_flush_every(qm_image_writer *w, uint64_t bytes);
 /* While @eager, a chunk is written as soon as the stream stalls, even if it is
- * not full.  A following reader of release 0.2.0 takes that for the stream's
- * end. */
+ * not full. */
 void qm__image_writer_eager(qm_image_writer *w, bool eager);
 /* With codec AUTO: compresses even if the storage is not the bottleneck. */
 void qm__image_writer_prefer_lz4(qm_image_writer *w, bool prefer);

@@ -3,9 +3,8 @@
 /*
  * quickmig doctor --all asks every quickmigd to examine its node.  The question
  * is a message that anybody may send who may talk to corosync: it makes this
- * node look, one look at a time, and nothing else.  The answer has commands in
- * it that administrators run: so it is an attribute of the node, which only
- * those can set who may change the cluster.  It is removed after a while.
+ * node look, one look at a time, and nothing else.  The answer is a private
+ * attribute of the node.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -19,14 +18,12 @@
 #include "pacemaker/model/published.h"
 #include "doctor/finding-json.h"
 #include "node.h"
-#include "node/reconcile/attributes.h"
 #include "terminal/terminal.h"
 #include "pacemaker/cluster-attributes.h"
 
-#define QUESTION      "QM_QUESTION" /* for the process; 0: remove the answer */
+#define QUESTION      "QM_QUESTION" /* for the process */
 #define AT_MOST       (120 * QM_S)
 #define CALL          (20 * QM_S)
-#define KEPT_S        60
 #define SIZE_MAX_TOLD 24000 /* bytes of findings: the cluster keeps them */
 
 /* --- the process --------------------------------------------------------- */
@@ -115,43 +112,26 @@ qm__examine_main(void)
     g_autofree char *value = question > 0 ? answer(question) : NULL;
     g_autoptr(GError) why = NULL;
 
-    if (value != NULL &&
-        !qm__cluster_tell_private(QM_TOLD_DOCTOR QM_PRIVATE_COPY, value,
-                                  qm__deadline_in(CALL), &why))
+    if (value != NULL && !qm__cluster_tell_private(QM_TOLD_DOCTOR, value,
+                                                   qm__deadline_in(CALL), &why))
         qm__warning("%s", why->message);
-    /* Older releases read only the CIB. */
-    qm__attribute_publish(QM_TOLD_DOCTOR, value, qm__deadline_in(CALL));
     return EXIT_SUCCESS;
 }
 
 /* --- the daemon ---------------------------------------------------------- */
 
-static struct {
-    uint64_t next; /* a question that came meanwhile; 0: none */
-    guint forget;  /* a timer */
-} now;
+static uint64_t next; /* a question that came meanwhile; 0: none */
 
 static void begin(uint64_t question);
-
-static gboolean
-forget(gpointer data)
-{
-    now.forget = 0;
-    if (qm__role_count(QM_ROLE_EXAMINE) == 0)
-        begin(0);
-    return G_SOURCE_REMOVE;
-}
 
 static void
 on_end(int code, void *data)
 {
-    uint64_t next = now.next;
+    uint64_t question = next;
 
-    now.next = 0;
-    if (next != 0)
-        begin(next);
-    else if (data != NULL || code != 0) /* or it is still to be removed */
-        now.forget = g_timeout_add_seconds(KEPT_S, forget, NULL);
+    next = 0;
+    if (question != 0)
+        begin(question);
 }
 
 static void
@@ -159,13 +139,8 @@ begin(uint64_t question)
 {
     g_autofree char *text = g_strdup_printf("%" PRIu64, question);
     const char *const settings[] = {QUESTION, text, NULL};
-    const qm_role_order order = {.settings = settings,
-                                 .ended = on_end,
-                                 .opaque = question != 0 ? &now : NULL};
+    const qm_role_order order = {.settings = settings, .ended = on_end};
 
-    if (now.forget != 0)
-        (void) g_source_remove(now.forget);
-    now.forget = 0;
     (void) qm__role_spawn(QM_ROLE_EXAMINE, &order);
 }
 
@@ -179,7 +154,7 @@ qm__examine_handle(qm_peer *peer, uint32_t self, const qm_message *m)
         return;
     qm__peer_send(peer, &heard);
     if (qm__role_count(QM_ROLE_EXAMINE) > 0)
-        now.next = m->time.question;
+        next = m->time.question;
     else
         begin(m->time.question);
 }

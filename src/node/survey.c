@@ -258,7 +258,6 @@ report(survey *s)
     bool new_facts;
 
     s->view->facts->quickmig = g_strdup(PACKAGE_VERSION);
-    s->view->facts->features = QM_FEATURES;
     s->view->facts->storage_us = survey_latency(s->vms, s->dir);
     s->view->facts->storage_mbs = survey_rate(s->vms, s->dir);
     survey_network(s->dir, s->view->facts);

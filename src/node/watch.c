@@ -109,7 +109,7 @@ look_closely(const char *resource, const uint8_t *uuid, bool taken)
 }
 
 /* Does the domain differ from what its last monitor has recorded?  Before the
- * first one, and with an older agent: from what was seen here last. */
+ * first one: from what was seen here last. */
 static bool
 is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
 {

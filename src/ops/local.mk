@@ -61,8 +61,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster/cluster-state.h \
 	src/ops/cluster/dependencies.c \
 	src/ops/cluster/dependencies.h \
-	src/ops/cluster/old-nodes.c \
-	src/ops/cluster/old-nodes.h \
 	src/ops/cluster/postponed-stop.c \
 	src/ops/cluster/postponed-stop.h \
 	src/ops/cluster/resource-wait.c \

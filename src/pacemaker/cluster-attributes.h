@@ -10,9 +10,6 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 
-/* Suffix of a public attribute's copy, for a reader that cannot wait. */
-#define QM_PRIVATE_COPY "-now"
-
 /* qm__cluster_get_told() reads it. */
 bool qm__cluster_tell_private(const char *name, const char *value,
                               int64_t deadline, GError **error);

@@ -18,14 +18,14 @@ qm__fencing_history(const char *name, int64_t deadline, qm_fencings *ret,
 {
     const char *request[] = {"fence-history", name, NULL};
     g_autofree char *out = NULL;
-    int64_t last_us, past_us = 0; /* an older release's helper omits it */
+    int64_t last_us, past_us;
     int pending;
 
     if (!qm__library_call(request, NULL, "read the fencing history", deadline,
                           &out, error))
         return false;
-    if (sscanf(out, "%" SCNd64 " %d %" SCNd64, &last_us, &pending, &past_us) <
-        2)
+    if (sscanf(out, "%" SCNd64 " %d %" SCNd64, &last_us, &pending, &past_us) !=
+        3)
         return qm__fail(error, QM_ERROR_CORRUPT,
                         "cannot parse the fencing history of %s", name);
     *ret = (qm_fencings){last_us, past_us, pending != 0};

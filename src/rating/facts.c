@@ -44,17 +44,10 @@ static const field fields[] = {
     FIELD(migration_test, 255),
 };
 
-/* Each is a member of its own, 0 or 1, as earlier releases expect. */
-static const struct {
-    const char *name;
-    qm_feature bit;
-} features[] = {
-    {"yields", QM_FEATURE_YIELDS},     {"vhost", QM_FEATURE_VHOST},
-    {"reserves", QM_FEATURE_RESERVES}, {"direct", QM_FEATURE_DIRECT},
-    {"lenient", QM_FEATURE_LENIENT},   {"idle", QM_FEATURE_IDLE},
-    {"timers", QM_FEATURE_TIMERS},     {"schedule", QM_FEATURE_SCHEDULE},
-    {"loss", QM_FEATURE_LOSS},
-};
+/* 0.5.0 uses a node's features only if these members are 1. */
+static const char *const features[] = {"yields", "vhost",    "reserves",
+                                       "direct", "lenient",  "idle",
+                                       "timers", "schedule", "loss"};
 
 static uint64_t
 get(const qm_node_facts *facts, const field *f)
@@ -96,8 +89,7 @@ qm__facts_to_json(const qm_node_facts *facts)
         json_object_set_int_member(o, fields[i].name,
                                    (gint64) get(facts, &fields[i]));
     for (size_t i = 0; i < G_N_ELEMENTS(features); i++)
-        json_object_set_int_member(o, features[i].name,
-                                   (facts->features & features[i].bit) != 0);
+        json_object_set_int_member(o, features[i], 1);
     return json_to_string(root, FALSE);
 }
 
@@ -137,20 +129,8 @@ qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error)
         if (value > 0 && (uint64_t) value <= fields[i].max)
             set(facts, &fields[i], (uint64_t) value);
     }
-    for (size_t i = 0; i < G_N_ELEMENTS(features); i++)
-        if (json_object_get_int_member_with_default(object, features[i].name,
-                                                    0) == 1)
-            facts->features |= features[i].bit;
     *ret = facts;
     return true;
-}
-
-bool
-qm__facts_have(const char *text, qm_feature feature)
-{
-    g_autoptr(qm_node_facts) facts = qm__facts_published(text);
-
-    return facts != NULL && (facts->features & feature) != 0;
 }
 
 void
@@ -173,7 +153,6 @@ is_other_host(const qm_node_facts *a, const qm_node_facts *b)
            g_strcmp0(a->cpu_model, b->cpu_model) != 0 || a->cpus != b->cpus ||
            a->memory != b->memory || a->libvirt != b->libvirt ||
            a->qemu != b->qemu || a->link_mbs != b->link_mbs ||
-           a->features != b->features ||
            a->migration_test != b->migration_test ||
            g_strcmp0(a->migration_problem, b->migration_problem) != 0;
 }

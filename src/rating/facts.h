@@ -11,26 +11,8 @@
 #include <glib.h>
 #include <quickmig/error.h>
 
-/* What a node's release can do.  Earlier releases publish fewer of them. */
-typedef enum {
-    QM_FEATURE_YIELDS = 1 << 0,   /* lifts its ban if no other node is left */
-    QM_FEATURE_VHOST = 1 << 1,    /* resumes guests with vhost-user disks */
-    QM_FEATURE_RESERVES = 1 << 2, /* supports reserve_disks */
-    QM_FEATURE_DIRECT =
-        1 << 3, /* migrates directly, and measures dirty rates */
-    QM_FEATURE_LENIENT = 1 << 4,   /* runs VMs whose parameters are invalid */
-    QM_FEATURE_IDLE = 1 << 8,      /* has working copies of VMs that are off */
-    QM_FEATURE_TIMERS = 1 << 9,    /* announces its scheduled backups */
-    QM_FEATURE_SCHEDULE = 1 << 10, /* follows the backup schedule */
-    QM_FEATURE_LOSS = 1 << 11,     /* announces its reports of lost disks */
-} qm_feature;
-#define QM_FEATURES                                                            \
-    (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
-     QM_FEATURE_DIRECT | QM_FEATURE_IDLE | QM_FEATURE_LENIENT |                \
-     QM_FEATURE_TIMERS | QM_FEATURE_SCHEDULE | QM_FEATURE_LOSS)
-
 typedef struct {
-    char *quickmig; /* its version; NULL: an early one, which does not tell */
+    char *quickmig;               /* its version */
     char *cpu_vendor, *cpu_model; /* NULL: libvirt does not know */
     unsigned cpus;                /* threads that are online */
     unsigned load;                /* per cent of all of them, over a minute */
@@ -40,7 +22,6 @@ typedef struct {
     uint32_t link_mbs, net_mbs; /* MB/s: what the links can, and carry; 0:
                                    unknown */
     uint64_t libvirt, qemu;     /* versions, as libvirt counts them */
-    unsigned features;          /* qm_feature */
     unsigned migration_test;    /* a qm_rehearsal_state */
     char *migration_problem;    /* what that test has found; NULL: nothing */
 } qm_node_facts;
@@ -52,8 +33,6 @@ char *qm__facts_to_json(const qm_node_facts *facts);
 bool qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error);
 /* The same for what a node has published.  NULL: @text is NULL, or invalid. */
 qm_node_facts *qm__facts_published(const char *text);
-/* Do the published facts @text (may be NULL or unreadable) list @feature? */
-bool qm__facts_have(const char *text, qm_feature feature);
 void qm__facts_free(qm_node_facts *facts);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_node_facts, qm__facts_free)
 

@@ -7,7 +7,7 @@
  * The published results of failover rehearsals.  Pure.
  *
  * Each change of a node attribute runs the scheduler, so a node publishes all
- * its results in one attribute, in batches.  Earlier releases publish none.
+ * its results in one attribute, in batches.
  */
 #include <stdint.h>
 #include "pacemaker/model/published.h"

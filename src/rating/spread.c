@@ -18,10 +18,8 @@
 #define USUAL_CPU 1   /* of a VM that does not say; and nobody does */
 #define USUAL_MIB 1024
 /* VMs of that size: where no node says what it has, all count the same. */
-#define USUAL_HOST   64
-#define CHOSEN       1
-#define CHOSEN_AMONG 95  /* ratings; a stickiness of 100 withstands it */
-#define STAYS_AMONG  100 /* no rating is higher */
+#define USUAL_HOST 64
+#define CHOSEN     1
 
 typedef struct {
     int64_t cpu, memory;
@@ -464,44 +462,16 @@ qm__spread_may_shift(const qm_spread *s, guint user, guint node, const int *at)
 
 /* --- what is told -------------------------------------------------------- */
 
-/* Does another node tell ratings, as earlier versions do? */
-static bool
-is_rated(const qm_spread *s, int self)
-{
-    for (guint u = 0; u < s->c->users->len; u++)
-        for (guint n = 0; n < s->c->nodes->len; n++) {
-            unsigned told = told_by(s, u, n);
-
-            if ((int) n != self && told > CHOSEN && told != CHOSEN_AMONG &&
-                told != STAYS_AMONG)
-                return true;
-        }
-    return false;
-}
-
-static unsigned
-score_on_owner(const qm_spread *s, guint user, int self)
-{
-    unsigned others = 0;
-
-    for (guint n = 0; n < s->c->nodes->len; n++)
-        if ((int) n != self)
-            others = MAX(others, told_by(s, user, n));
-    return others > CHOSEN ? STAYS_AMONG : CHOSEN;
-}
-
 void
 qm__spread_tell(const qm_spread *s, int self, unsigned *ret)
 {
-    bool rated = is_rated(s, self);
     /* Pacemaker shall fill one node after the other. */
-    bool silent = g_strcmp0(s->c->strategy, "minimal") == 0 && !rated;
+    bool silent = g_strcmp0(s->c->strategy, "minimal") == 0;
 
     for (guint u = 0; u < s->c->users->len; u++)
         if (silent || !user_at(s, u)->vm)
             ret[u] = 0;
-        else if (user_at(s, u)->node == self)
-            ret[u] = score_on_owner(s, u, self);
         else
-            ret[u] = s->next[u] != self ? 0 : rated ? CHOSEN_AMONG : CHOSEN;
+            ret[u] =
+                user_at(s, u)->node == self || s->next[u] == self ? CHOSEN : 0;
 }

@@ -62,8 +62,7 @@ bool qm__spread_may_shift(const qm_spread *spread, guint user, guint node,
  * What the node with index @self tells as quickmig-rating-RES: @ret, for each
  * user; 0: nothing.  It is 1 on the node where the VM runs and on the next one:
  * enough to outweigh Pacemaker's counting of resources, and less than whatever
- * an administrator writes.  Where a quickmigd of an earlier version tells
- * ratings (up to 100, for every node), it is as much as that.
+ * an administrator writes.
  */
 void qm__spread_tell(const qm_spread *spread, int self, unsigned *ret);
 

@@ -7,7 +7,7 @@
  * What a node publishes about the uplinks of its guest networks.  Pure.
  *
  * A network without an uplink (NAT, or a bridge with only guests on it) is not
- * listed.  Earlier releases publish nothing.
+ * listed.
  */
 #include "pacemaker/model/published.h"
 

@@ -8,7 +8,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include "facts.h"
 #include "uplinks.h"
 #include "verdict.h"
 
@@ -16,15 +15,6 @@ static bool
 is(const char *said, const char *value)
 {
     return g_strcmp0(said, value) == 0;
-}
-
-/* Does the "no" of that node end when nobody else is left?  Such a version is
- * also silent where it could say "yes". */
-static bool
-yields(const qm_told *told, const char *node)
-{
-    return qm__facts_have(qm__told_get(told, node, QM_TOLD_FACTS, NULL),
-                          QM_FEATURE_YIELDS);
 }
 
 static bool
@@ -41,6 +31,8 @@ takes_it(const qm_told *told, const char *node, const char *self,
          const char *resource, qm_finding finding)
 {
     const char *said = qm__told_get(told, node, QM_TOLD_ELIGIBLE, resource);
+    /* Only then is silence a yes, and a "no" lifted if nobody else is left. */
+    bool daemon = qm__told_has_daemon(told, node);
     int order = strcmp(node, self);
 
     if (order == 0 || !qm__told_is_online(told, node))
@@ -48,10 +40,9 @@ takes_it(const qm_told *told, const char *node, const char *self,
     if (is(said, "here"))
         return finding == QM_FINDING_CERTAIN ||
                has_carrier(told, node, resource);
-    return (said == NULL && yields(told, node)) || is(said, "yes") ||
-           is(said, "doubt") ||
+    return (said == NULL && daemon) || is(said, "doubt") ||
            (finding == QM_FINDING_CERTAIN && order < 0 &&
-            (is(said, "last") || (is(said, "no") && yields(told, node))));
+            (is(said, "last") || (is(said, "no") && daemon)));
 }
 
 static bool

@@ -10,8 +10,8 @@
  * there included.  So "no" is said only while the VM has a better node:
  *
  *   here    it runs there
- *   (none)  nothing speaks against it; earlier versions say "yes".  Most nodes
- *           think so of most VMs, and each attribute costs Pacemaker time
+ *   (none)  nothing speaks against it.  Most nodes think so of most VMs, and
+ *           each attribute costs Pacemaker time
  *   doubt   something may: used when nothing better is left
  *   last    not a destination, but Pacemaker may try it when no other node is
  *           left

@@ -190,7 +190,6 @@ qm__definition_read(qm_vault *vault, const char *resource, qm_definition **ret,
         !qm__source_note_read(vault, &note, error) ||
         !qm__disk_notes_read(vault, &d->disks, error))
         return false;
-    (void) qm__disk_notes_unbar(d->disks); /* a copy has no saved memory */
     memcpy(d->uuid, qm_vault_get_info(vault)->uuid, QM_UUID_LEN);
     g_strlcpy(d->name, qm_vault_get_info(vault)->name, sizeof d->name);
     d->vault = plain_address(qm_vault_get_url(vault));

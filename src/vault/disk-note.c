@@ -8,13 +8,10 @@
 #include <string.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
-#include "base/each.h"
 #include "disk-note.h"
 
 #define MAGIC         UINT64_C(0x31534b5349444d51) /* "QMDISKS1" */
 #define NOTES_VERSION 1
-/* That version tells it, as what the disk's serial number was. */
-#define BAR "none: the saved memory needs a node with a newer quickmig"
 
 enum {
     AT_MAGIC = 0,
@@ -30,7 +27,7 @@ enum { /* within a note */
        NOTE_AT_SERIAL = 32,
        NOTE_AT_SIZE = 96,
        NOTE_AT_WHERE = 104,
-       NOTE_AT_BAR = 108,
+       NOTE_AT_BAR = 108, /* not 0: a marker up to 0.5.0, not a disk */
        NOTE_SIZE = 128
 };
 
@@ -52,7 +49,6 @@ note_out(const qm_disk_note *note, uint8_t *p)
     memcpy(p + NOTE_AT_SERIAL, note->serial, sizeof note->serial);
     qm__put64(p + NOTE_AT_SIZE, note->size);
     qm__put32(p + NOTE_AT_WHERE, note->where);
-    qm__put32(p + NOTE_AT_BAR, note->bar);
 }
 
 static bool
@@ -62,8 +58,8 @@ note_in(const uint8_t *p, qm_disk_note *note)
     memcpy(note->serial, p + NOTE_AT_SERIAL, sizeof note->serial);
     note->size = qm__get64(p + NOTE_AT_SIZE);
     note->where = qm__get32(p + NOTE_AT_WHERE);
-    note->bar = qm__get32(p + NOTE_AT_BAR) != 0;
-    return memchr(note->target, '\0', sizeof note->target) != NULL &&
+    return qm__get32(p + NOTE_AT_BAR) == 0 &&
+           memchr(note->target, '\0', sizeof note->target) != NULL &&
            memchr(note->serial, '\0', sizeof note->serial) != NULL;
 }
 
@@ -73,52 +69,10 @@ new_notes(void)
     return g_array_new(FALSE, TRUE, sizeof(qm_disk_note));
 }
 
-/* Who reads them takes the first of a name: the bar comes first in the vault,
- * and last here. */
-static GArray *
-in_order(const GArray *notes, bool bar_first)
-{
-    GArray *all = new_notes();
-
-    for (int round = 0; round < 2; round++)
-        QM_EACH_ITEM (const qm_disk_note, note, notes)
-            if (note->bar == ((round == 0) == bar_first))
-                g_array_append_val(all, *note);
-    return all;
-}
-
-void
-qm__disk_notes_bar(GArray *notes, const char *target)
-{
-    (void) qm__disk_notes_unbar(notes);
-    for (guint i = 0; i < notes->len; i++) {
-        qm_disk_note bar = g_array_index(notes, qm_disk_note, i);
-
-        if (strcmp(bar.target, target) != 0)
-            continue;
-        g_strlcpy(bar.serial, BAR, sizeof bar.serial);
-        bar.bar = true;
-        g_array_append_val(notes, bar);
-        return;
-    }
-}
-
-bool
-qm__disk_notes_unbar(GArray *notes)
-{
-    guint was = notes->len;
-
-    for (guint i = was; i-- > 0;)
-        if (g_array_index(notes, qm_disk_note, i).bar)
-            g_array_remove_index(notes, i);
-    return notes->len < was;
-}
-
 void
 qm__disk_notes_out(const GArray *notes, const uint8_t *uuid, uint8_t *buf)
 {
     guint count = MIN(notes->len, (guint) QM_DISK_NOTES_MAX);
-    g_autoptr(GArray) all = in_order(notes, true);
 
     memset(buf, 0, QM_DISKS_SIZE);
     qm__put64(buf + AT_MAGIC, MAGIC);
@@ -126,7 +80,7 @@ qm__disk_notes_out(const GArray *notes, const uint8_t *uuid, uint8_t *buf)
     qm__put32(buf + AT_COUNT, count);
     memcpy(buf + AT_UUID, uuid, QM_UUID_LEN);
     for (guint i = 0; i < count; i++)
-        note_out(&g_array_index(all, qm_disk_note, i),
+        note_out(&g_array_index(notes, qm_disk_note, i),
                  buf + AT_NOTES + (size_t) i * NOTE_SIZE);
     qm__put32(buf + AT_CRC, qm__crc32c(0, buf, AT_CRC));
 }
@@ -149,7 +103,7 @@ qm__disk_notes_in(const uint8_t *buf, const uint8_t *uuid)
         if (note_in(buf + AT_NOTES + (size_t) i * NOTE_SIZE, &note))
             g_array_append_val(notes, note);
     }
-    return in_order(notes, false);
+    return g_steal_pointer(&notes);
 }
 
 bool

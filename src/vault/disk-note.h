@@ -15,7 +15,6 @@ typedef struct {
     uint32_t where;  /* qm__disk_where() */
     char serial[64]; /* "": the target tells none */
     uint64_t size;   /* bytes */
-    bool bar;        /* see qm__disk_notes_bar() */
 } qm_disk_note;
 
 #define QM_DISK_NOTES_MAX 63
@@ -32,13 +31,6 @@ uint32_t qm__disk_where(const char *iqn, int lun);
 void qm__disk_notes_out(const GArray *notes, const uint8_t *uuid, uint8_t *buf);
 /* GArray of qm_disk_note; empty when nothing valid of this VM is there. */
 GArray *qm__disk_notes_in(const uint8_t *buf, const uint8_t *uuid);
-
-/* For memory that was saved with what the first version cannot load: after some
- * failures it would boot the VM without.  Barred, it takes disk @target for
- * another LUN, and leaves the VM alone.  Later versions see no difference. */
-void qm__disk_notes_bar(GArray *notes, const char *target);
-/* false: they were not. */
-bool qm__disk_notes_unbar(GArray *notes);
 
 bool qm__disk_notes_read(qm_vault *vault, GArray **ret_notes, GError **error);
 /* Needs qm_vault_acquire(). */

@@ -90,8 +90,6 @@ typedef struct {
      * never written, or does not exist yet, reads as zeros. */
     bool (*image)(qm_backend *b, uint64_t image_id, bool for_writing,
                   qm_store **ret, GError **error);
-    /* Called before a record names this image.  May be NULL. */
-    void (*announce)(qm_backend *b, uint64_t image_id);
     /* Frees the images up to this ID.  Needs no acquire, and ignores errors.
      * NULL where images have space of their own. */
     void (*trim)(qm_backend *b, uint64_t image_id);

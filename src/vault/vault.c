@@ -251,8 +251,6 @@ qm_vault_write_record(qm_vault *v, qm_record *record, GError **error)
     /* A number is used once, even where the write failed half way. */
     next.sequence = ++v->sequence;
     next.key = v->backend->key;
-    if (next.state == QM_STATE_SAVING && v->ops->announce != NULL)
-        v->ops->announce(v->backend, next.image_id);
     if (!qm__vault_write_copies(v, &next, error))
         return prefix(v, error);
     *record = next;

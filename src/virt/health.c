@@ -79,22 +79,22 @@ qm__health_current(const qm_health *h, int64_t now)
     return now < h->checked_until ? h->checked : QM_GUEST_UNKNOWN;
 }
 
-/* Release 0.1.0 writes and reads only the first six fields. */
+/* 0.5.0 writes and reads only the first eleven fields. */
 void
 qm__health_read(const uint8_t *uuid, uint64_t generation, qm_health *ret_h)
 {
     g_autofree char *text = qm__note_read(uuid, NOTE);
     qm_health h = {0};
-    unsigned answered, failed, checked = 0, crash = 0;
+    unsigned answered, failed, checked, crash, level_10 = 0, no_channel = 0;
 
     *ret_h = (qm_health){.generation = generation};
     if (text == NULL ||
         sscanf(text,
                "%" SCNu64 " %" SCNi64 " %u %u %u %" SCNu64 " %u %u %" SCNi64
-               " %" SCNi64 " %" SCNi64,
+               " %" SCNi64 " %" SCNi64 " %u %u",
                &h.generation, &h.since, &answered, &failed, &h.row, &h.misses,
-               &checked, &crash, &h.checked_until, &h.first_miss,
-               &h.next_check) < 6 ||
+               &checked, &crash, &h.checked_until, &h.first_miss, &h.next_check,
+               &level_10, &no_channel) < 11 ||
         MAX(checked, crash) >= QM_GUEST_HEALTH_COUNT)
         return;
     ret_h->misses = h.misses;
@@ -102,6 +102,8 @@ qm__health_read(const uint8_t *uuid, uint64_t generation, qm_health *ret_h)
         return;
     h.answered = answered != 0;
     h.failed = failed != 0;
+    h.level_10 = level_10 != 0;
+    h.no_channel = no_channel != 0;
     h.checked = (qm_guest_health) checked;
     h.crash = (qm_guest_health) crash;
     *ret_h = h;
@@ -112,9 +114,10 @@ qm__health_write(const uint8_t *uuid, const qm_health *h, GError **error)
 {
     g_autofree char *text = g_strdup_printf(
         "%" PRIu64 " %" PRIi64 " %d %d %u %" PRIu64 " %u %u %" PRIi64
-        " %" PRIi64 " %" PRIi64 "\n",
+        " %" PRIi64 " %" PRIi64 " %d %d\n",
         h->generation, h->since, h->answered, h->failed, h->row, h->misses,
-        h->checked, h->crash, h->checked_until, h->first_miss, h->next_check);
+        h->checked, h->crash, h->checked_until, h->first_miss, h->next_check,
+        h->level_10, h->no_channel);
 
     return qm__note_write(uuid, NOTE, text, error);
 }

@@ -21,6 +21,8 @@ typedef struct {
     uint64_t misses;         /* in this node's boot, of any generation */
     qm_guest_health checked; /* result of the health checks */
     qm_guest_health crash;   /* QM_GUEST_UNKNOWN: none was found */
+    bool level_10;           /* a monitor with OCF_CHECK_LEVEL=10 has run */
+    bool no_channel;         /* the domain has none for a guest agent */
     /* Monotonic µs: */
     int64_t checked_until; /* @checked expires */
     int64_t first_miss;    /* of the current row */

@@ -10,8 +10,7 @@
 set -euo pipefail
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?the build directory}"
 if [[ $# -eq 0 ]]; then
-    for release in efcbd89 de9b3152; do "$0" $release; done
-    exit
+    exec "$0" de75a5ee
 fi
 BASELINE=$1
 SONAME=libquickmig.so.0

@@ -385,26 +385,6 @@ vm_disk_path() {
     fi
 }
 
-# The agent reads the CIB, where attributes arrive with a delay.
-_publishes_vhost() { # NODE
-    on "$1" attrd_updater --query --node "$1" --name quickmig-facts | grep vhost ||
-        on "$1" quickmigd --survey
-    on "$1" cibadmin --query --xpath \
-        "//node_state[@uname='$1']//nvpair[@name='quickmig-facts']" | grep vhost
-}
-
-# Not every test runs quickmigd.  Its survey publishes what the installed version
-# supports, on the nodes where Pacemaker is up.
-all_tell_vhost() {
-    local node
-    [[ -n ${QM_DISK_PROTOCOL:-} ]] || return 0
-    for node in $NODES; do
-        on "$node" crm_mon -1 >/dev/null 2>&1 || continue
-        wait_for_cluster 60 _publishes_vhost "$node" ||
-            die "$node does not publish that it supports vhost-user"
-    done
-}
-
 vm_create() {
     local name=$1 kind=$2 params=() disk
     shift 2
@@ -417,7 +397,6 @@ vm_create() {
         params+=("disk_protocol=$QM_DISK_PROTOCOL")
         set -- "$@" --shared
     fi
-    all_tell_vhost
     read -ra disk <<<"$(vm_disk_create "$name" "$kind")"
     lab vm-xml "$name" "${disk[@]}" "$@" >"$QM_LAB_DIR/$name.xml"
     vm_vault_create "$name" "$kind"
@@ -454,7 +433,6 @@ vm_wait_node() {
 }
 
 vm_move() {
-    all_tell_vhost
     ask_cluster crm_resource --move -r "$1" -N "$2" --force
     vm_wait_node "$1" "$2" "${3:-90}"
     ask_cluster crm_resource --clear -r "$1"

@@ -104,7 +104,6 @@ hook_refuses() {
     [[ $out == *'use quickmig move'* ]] || die "virsh migrate: $out"
 }
 
-# As on nodes of an earlier release.
 hooks() { # MODE
     local node
     for node in $NODES; do

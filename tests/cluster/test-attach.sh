@@ -26,7 +26,7 @@ attach_past() { # NODE URL
 
 _mend() {
     on "$1" quickmig doctor --json >"$QM_LAB_DIR/doctor" 2>/dev/null || true
-    jq -re '.findings[] | .mend // "" | select(test("quickmig attach"))' \
+    jq -re '.findings[] | .fix // "" | select(test("quickmig attach"))' \
         "$QM_LAB_DIR/doctor" >"$QM_LAB_DIR/mend"
 }
 

@@ -279,7 +279,7 @@ unrecorded() {
     cluster_idle
     rados -p vms rmxattr "rbd_header.$(_rbd_id web)" quickmig.clients
     on "$here" sh -c 'rm /run/quickmig/vm/*/rbd'
-    ends n1 0 quickmig status
+    ends n1 0 quickmig status --wide
     says "vda rbd UNFENCED"
     ends n1 5 quickmig doctor
     says "only fencing protects its RBD disk vda"

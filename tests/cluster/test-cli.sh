@@ -29,7 +29,7 @@ status_of_everything() {
     local here there out
     here=$(vm_node vm1)
     there=$(other_node "$here")
-    out=$(ends "$here" 0 quickmig status)
+    out=$(ends "$here" 0 quickmig status --wide)
     grep -qE "^vm1 +vm1 +RUNNING +$here .* vda open " <<<"$out" ||
         die "status on $here: $out"
     out=$(ends "$there" 0 quickmig status --json)
@@ -55,12 +55,12 @@ status_of_everything() {
 one_vault_is_away() {
     local out away=iscsi://10.78.0.254/iqn.2026-11.org.quickmig.lab:none/1
     say "status: one vault is away"
-    out=$(ends n1 1 quickmig status vm1 "$away")
+    out=$(ends n1 1 quickmig status --wide vm1 "$away")
     grep -qE '^vm1 +rsc-of-vm1 +RUNNING' <<<"$out" || die "status: $out"
     grep -qE '^\? +- +ERROR .* there is no iSCSI target' <<<"$out" ||
         die "status: $out"
     lab target freeze
-    out=$(ends n1 1 quickmig status --timeout 4)
+    out=$(ends n1 1 quickmig status --wide --timeout 4)
     lab target thaw
     grep -qE '^\? +rsc-of-vm1 +ERROR .* in time' <<<"$out" ||
         die "status without an answer: $out"

@@ -46,7 +46,7 @@ in_standby() {
     ends n2 0 quickmig drain n2 --yes
     says "safe to switch it off"
     is_false on n2 grep -q " $DIR " /proc/mounts || die "n2 has not unmounted it"
-    ends n2 0 quickmig status
+    ends n2 0 quickmig status --wide
     says "AWAY  *n[13]"
     ends n2 0 quickmig history web
     says "RESTORING -> RUNNING"

@@ -34,7 +34,7 @@ found() {
 mend() { # NODE CHECK SUBJECT
     local command
     command=$(jq -r --arg c "$2" --arg s "$3" 'first(.findings[] |
-        select(.check == $c and .subject == $s)).mend' <<<"$REPORT")
+        select(.check == $c and .subject == $s)).fix' <<<"$REPORT")
     on "$1" sh -c "$command" >/dev/null 2>&1 || die "cannot mend $2: $command"
     say "mended $2: $command"
 }

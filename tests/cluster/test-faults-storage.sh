@@ -218,7 +218,7 @@ no_reservations() {
     cluster_idle
     succeeds start OCF_RESKEY_allow_unfenced=true
     guest_wait_ticks vm2 5 60 || die "vm2 does not tick"
-    on n1 quickmig status >"$QM_LAB_DIR/out" 2>&1 || die "status"
+    on n1 quickmig status --wide >"$QM_LAB_DIR/out" 2>&1 || die "status"
     grep -q 'vda open UNFENCED' "$QM_LAB_DIR/out" || die "status: no gate"
     grep -q 'warning: vm2: UNFENCED' "$QM_LAB_DIR/out" || die "status: no word"
     on n1 quickmig doctor >"$QM_LAB_DIR/out" 2>&1 || true
@@ -279,7 +279,7 @@ faulty_disks() {
 }
 
 cluster_up 3
-MONITOR_INTERVAL=5s vm_create vm1 lun reconnect_limit=$LIMIT -- \
+MONITOR_INTERVAL=5s vm_create vm1 lun on_storage_loss=auto reconnect_limit=$LIMIT -- \
     --ip 10.77.0.101
 vm_start vm1
 vm_remember vm1

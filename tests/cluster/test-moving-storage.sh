@@ -97,7 +97,7 @@ protect_it() {
     ends 0 "$HERE" quickmig protect vm1 --vault "$DIR/vault"
     says "vm1 is protected; it runs on $HERE"
     vm_same_boot vm1
-    ends 0 "$there" quickmig status
+    ends 0 "$there" quickmig status --wide
     says "AWAY  *$HERE"
     cluster_idle
     [[ $(vm_node vm1) == "$HERE" ]] || die "it was moved"

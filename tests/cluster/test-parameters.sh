@@ -210,35 +210,9 @@ step_small_vault() {
     on n1 quickmig poweroff db
 }
 
-step_old_node() {
-    local old fix
-    say "a node of release 0.2.0 rejects a unit, and doctor's fix isolates it"
-    old=${QM_OLD_DEST:-$("$QM_SRC/tests/cluster/old-version" ef9036d)}
-    lab install n3 "$old"
-    expect 0 '' set web downtime_limit=2s
-    reprobe
-    expect_undisturbed
-    wait_for_cluster 60 has_no_duplicate || die "the duplicate stays"
-    vm_remember web
-    set_unchecked downtime_limit=2s
-    cluster_idle
-    reprobe
-    expect 6 'older quickmig on node n3 has rejected' doctor
-    fix=$(on n1 quickmig doctor --json) || true
-    on n1 sh -c "$(jq -r '.findings[] | select(.check == "old-nodes").fix' <<<"$fix")"
-    cluster_idle
-    vm_same_boot web
-    remember
-    reprobe
-    expect_undisturbed
-    lab install n3 "$QM_DEST"
-    on n1 cibadmin --delete --xml-text "<rsc_location id='web-not-n3'/>"
-    expect 0 '' set web downtime_limit=
-}
-
 steps=(after_protect set)
-! wants_all after_migration after_probe rule later_vault invalid small_vault old_node failover ||
-    steps=(after_protect set after_migration after_probe rule later_vault invalid small_vault old_node failover)
+! wants_all after_migration after_probe rule later_vault invalid small_vault failover ||
+    steps=(after_protect set after_migration after_probe rule later_vault invalid small_vault failover)
 [[ $# -eq 0 ]] || steps=("$@")
 cluster_up 3
 protect_web

@@ -24,7 +24,7 @@ is_paused() { # yes|no
 }
 
 status_says() { # TEXT
-    grep -q "$1" <<<"$(on n1 quickmig status vm1)"
+    grep -q "$1" <<<"$(on n1 quickmig status --wide vm1)"
 }
 
 # How many ms the guest's clock is behind this host's.
@@ -67,23 +67,23 @@ paused() {
     vm_remember vm1
     on "$from" virsh -q suspend vm1
     lab_wait_until 60 status_says 'RUNNING (paused)' ||
-        die "status: $(on n1 quickmig status vm1)"
+        die "status: $(on n1 quickmig status --wide vm1)"
     vm_move vm1 "$to"
     is_paused yes
-    status_says 'RUNNING (paused)' || die "status: $(on n1 quickmig status vm1)"
+    status_says 'RUNNING (paused)' || die "status: $(on n1 quickmig status --wide vm1)"
     say "--- and moved back"
     vm_move vm1 "$from"
     is_paused yes
     on n1 crm resource stop vm1
     cluster_idle
-    status_says 'SAVED (paused)' || die "status: $(on n1 quickmig status vm1)"
+    status_says 'SAVED (paused)' || die "status: $(on n1 quickmig status --wide vm1)"
     on n1 crm resource start vm1
     cluster_idle
     is_paused yes
     on "$(vm_node vm1)" virsh -q resume vm1
     vm_same_boot vm1
     lab_wait_until 60 status_says 'RUNNING  ' ||
-        die "status: $(on n1 quickmig status vm1)"
+        die "status: $(on n1 quickmig status --wide vm1)"
 }
 
 # Pacemaker thinks that it is stopped: then nobody waits for it to stay paused.

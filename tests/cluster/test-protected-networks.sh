@@ -125,9 +125,9 @@ network n2 br5
 network n3 br6
 node_daemons_up
 map=network_map=n3:br5=br6
-vm_create web dir $map protect_networks=true -- --ip 10.77.0.101 --bridge br5
+vm_create web dir $map -- --ip 10.77.0.101 --bridge br5
 vm_create plain dir $map -- --ip 10.77.0.102 --bridge br5
-vm_create pinned dir $map protect_networks=true -- --ip 10.77.0.103 --bridge br5
+vm_create pinned dir $map -- --ip 10.77.0.103 --bridge br5
 on n1 crm_resource -r pinned --meta -p allow-migrate -v false >/dev/null
 on n1 crm configure primitive other ocf:pacemaker:Dummy
 on n1 crm configure location other-on-n3 other rule -inf: '#uname' ne n3

@@ -18,7 +18,7 @@ GUEST=(--tick 1000 --disk 1000)
 declare -A PATHS=() # by node: the process behind its block device
 
 start_on_n1() { # VM KIND
-    vm_create "$1" "$2" on_storage_loss=failover -- "${GUEST[@]}"
+    vm_create "$1" "$2" -- "${GUEST[@]}"
     run_on_n1 "$1"
 }
 

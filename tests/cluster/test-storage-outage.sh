@@ -185,7 +185,7 @@ network_disk() {
 luns() {
     local dc node
     say "--- the target is down for too long, and comes back for one node"
-    vm_create san lun reconnect_limit=5 -- "${GUEST[@]}"
+    vm_create san lun on_storage_loss=auto reconnect_limit=5 -- "${GUEST[@]}"
     shorten_start san
     vm_start san
     vm_remember san

@@ -90,14 +90,8 @@ cib_lacks() { # TEXT
     cib=$(on "$DC" cibadmin --query) && [[ $cib != *"$1"* ]]
 }
 
-# The default is what a killed vault move of an older release leaves.
 killed_commands() {
     vm_remember web
-    on "$DC" cibadmin --modify --allow-create --scope configuration --xml-text "
-        <configuration><rsc_defaults><meta_attributes id='quickmig-calm'>
-        <rule id='rule' score='INFINITY'><date_expression id='end' operation='lt' end='2020-01-01T00:00:00Z'/></rule>
-        <nvpair id='pair' name='is-managed' value='false'/>
-        </meta_attributes></rsc_defaults></configuration>"
     lab libvirtd "$DC" freeze
     on "$DC" quickmig reboot web &
     lab_wait_until 30 cib_has web-reboot-stopped || die "web is not being rebooted"
@@ -106,7 +100,6 @@ killed_commands() {
     LAB_POLL=1 lab_wait_until 120 logged "finishing an interrupted reboot" || die "web stays down"
     vm_other_boot web
     cib_lacks web-reboot- || die "the reboot's settings are left"
-    cib_lacks quickmig-calm || die "the expired default is left"
     is_false logged "cannot remove the settings" || die "a removal has failed"
 }
 

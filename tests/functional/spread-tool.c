@@ -6,8 +6,8 @@
  *
  *   spread-tool CIB MONITOR NODE [RATING] >NEW
  *
- * MONITOR: crm_mon's XML for that CIB.  RATING: told for every VM, as earlier
- * versions do.
+ * MONITOR: crm_mon's XML for that CIB.  RATING: published for every VM, to
+ * show what plain ratings would do.
  */
 #include "config.h"
 #include <stdio.h>

@@ -39,7 +39,7 @@ CONF
 BY_ID=/dev/disk/by-id
 DISK=$BY_ID/wwn-disk SAME=$BY_ID/scsi-disk VAULT_ID=$BY_ID/wwn-vault
 LIO_LIMIT=300 # seconds, for a command on a slow machine
-FACTS='{"v":1,"reserves":1}'
+FACTS='{"v":1}'
 
 attached_start
 attached_lun "$TMPDIR/lun1" 256M
@@ -91,14 +91,8 @@ cluster "$FACTS"
 ! quick vault create $SAME --xml /run/web.xml --force || fail "on its own disk: $(<out)"
 says "is the vault's LUN"
 quick vault create $VAULT_ID --xml /run/web.xml || fail "$(<out)"
-[[ $(grep -c "vault=$VAULT_ID reserve_disks=true" out) -eq 2 ]] || fail "$(<out)"
+[[ $(grep -c "vault=$VAULT_ID " out) -eq 2 ]] || fail "$(<out)"
 is_false grep -q fencing out || fail "it can be reserved: $(<out)"
-
-step "a node with an earlier version"
-cluster '{"v":1}'
-quick vault create $VAULT_ID --xml /run/web.xml --force || fail "$(<out)"
-says "when all do, run quickmig set VM reserve_disks=true"
-is_false grep -q "vault=$VAULT_ID reserve_disks=true" out || fail "$(<out)"
 
 step "more memory than the vault's LUN can take"
 inside "sed 's/>64</>4096</' /run/web.xml >/run/large.xml"

@@ -60,7 +60,7 @@ cmp -s out web.xml || fail "the XML came back changed"
 expect 0 "$QUICKMIG" vault show $V --json
 json '.state == "OFF" and .owner == null and .generation == 0 and .format == 1'
 json '.reservation == null and .disks == 1 and .gated_disks == 0'
-expect 0 "$QUICKMIG" status $V
+expect 0 "$QUICKMIG" status --wide $V
 says "1 without"
 grep -qE "^VM .* VAULT +CAUSE$" out || fail "columns: $OUT"
 grep -qE "^web .* $V +vault created$" out || fail "columns: $OUT"

@@ -187,22 +187,6 @@ for strategy in utilization balanced; do
     done
 done
 
-step "an upgrade, node by node"
-cluster 50 default 64 64 64
-expect_spread "start" "10 10 10 0" 0
-tell n1 60
-tell n2 60
-tell n3 60
-for node in n1 n2 n3 n1 n2 n3; do
-    survey $node
-    expect_spread "$node tells as today" "10 10 10 0" 0
-    [[ $node != n1 || -e mixed ]] || cp cib mixed
-done
-is_false grep -q 'name="quickmig-rating-[^>]*value="[^1]' cib ||
-    fail "still as if another version ran"
-cp mixed cib
-expect_spread "a node of the earlier version dies" "1[0-9] 0 1[0-9] 0" 0 -d n2
-
 step "nothing holds them but that"
 cluster 0 default 64 64 64
 expect_spread "start" "10 10 10 0" 0

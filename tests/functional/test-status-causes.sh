@@ -196,7 +196,7 @@ PASSED=$(rehearsed passed 3) FAILS=$(rehearsed failed 3)
 fails_over unverified "failover is not verified" info
 n2=$PASSED n3=$PASSED fails_over ready "can fail over to n2, n3" info
 says "can fail over to n2, n3 (rehearsed 3 h ago)"
-expect 0 "$QUICKMIG" status web
+expect 0 "$QUICKMIG" status --wide web
 says "can fail over to n2, n3 (rehearsed 3 h ago)"
 n2=$FAILS n3=$PASSED fails_over ready "can fail over to n3" warning
 says "cannot fail over to n2: no secret"

@@ -27,8 +27,6 @@ protect_it() {
     works n1 quickmig vault create "$VAULT" --xml /root/web.xml
     works n1 quickmig protect web --vault "$VAULT" --json
     answers '.in_place and .expected_pause_ms > 0 and .pause_ms > 0'
-    works n1 crm_resource --resource web --get-parameter reserve_disks
-    [[ $OUT == true ]] || fail "its disk is not to be reserved: $OUT"
     settled
     same_boot n1
     ! may_write n2 || fail "n2 can write to its disk"

@@ -44,9 +44,9 @@ vm() { # VM
 }
 
 look_around() { # VM NODE RESOURCE...
-    on "$2" quickmig status "$1" >"$TMPDIR/said" || fail "no status of $1"
+    on "$2" quickmig status --wide "$1" >"$TMPDIR/said" || fail "no status of $1"
     says RUNNING
-    on "$(other_of "$2")" quickmig status "$1" >"$TMPDIR/said"
+    on "$(other_of "$2")" quickmig status --wide "$1" >"$TMPDIR/said"
     says AWAY
     on "$2" quickmig hosts "$1" >"$TMPDIR/said" || fail "no hosts for $1"
     says "$(other_of "$2") .* yes"

@@ -54,7 +54,7 @@ protect_it() {
     works n2 cibadmin --query --scope constraints
     says quickmig-web-with-storage-clone
     says quickmig-web-after-storage-clone
-    works n2 quickmig status web
+    works n2 quickmig status --wide web
     says 'hda LV (fenced per host)'
     works n1 quickmig verify web
     diagnose n1

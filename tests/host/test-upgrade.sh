@@ -64,7 +64,7 @@ on_host sh -c 'rm /lib/systemd/system/resource-agents-deps.target.d/quickmig.con
     systemctl daemon-reload' || fail "there was no order"
 host_doctor
 host_finds shutdown-order || fail "the doctor does not find it"
-on_host sh -c "$(jq -r '.findings[] | select(.check == "shutdown-order").mend' \
+on_host sh -c "$(jq -r '.findings[] | select(.check == "shutdown-order").fix' \
     "$TMPDIR/doctor")" || fail "the doctor's command fails"
 host_doctor
 ! host_finds shutdown-order || fail "the doctor's command does not mend it"

@@ -379,33 +379,6 @@ test_need_image(void **state)
     }
 }
 
-static void
-test_earlier_releases(void **state)
-{
-    static const struct {
-        const char *name, *value;
-        qm_release first;
-    } rows[] = {
-        {"downtime_limit", "500", QM_RELEASE_EARLY},
-        {"downtime_limit", "500ms", QM_RELEASE_LENIENT},
-        {"compress", "zstd", QM_RELEASE_LENIENT},
-        {"compress", "LZ4", QM_RELEASE_LENIENT},
-        {"allow_unfenced", "true", QM_RELEASE_EARLY},
-        {"allow_unfenced", "yes", QM_RELEASE_LENIENT},
-        {"bogus", "1", QM_RELEASE_0_1},
-        {"max_throttle", "50", QM_RELEASE_0_1},
-        {"shutdown_timeout", "0", QM_RELEASE_0_1},
-        {"mode", "direct", QM_RELEASE_0_2},
-        {"vault", "ceph://u@m/pool/vm", QM_RELEASE_0_2},
-    };
-
-    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
-        for (qm_release r = QM_RELEASE_EARLY; r <= QM_RELEASE_LENIENT; r++)
-            assert_int_equal(
-                qm__parameter_suits(rows[i].name, rows[i].value, r),
-                r >= rows[i].first);
-}
-
 int
 main(void)
 {
@@ -425,7 +398,6 @@ main(void)
         cmocka_unit_test(test_fallbacks),
         cmocka_unit_test(test_every_fallback_is_valid),
         cmocka_unit_test(test_need_image),
-        cmocka_unit_test(test_earlier_releases),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,22 +42,17 @@ written_causes(void **state)
                         "may still run it");
 }
 
+/* 0.5.0 recognizes a current node by them. */
 static void
 features(void **state)
 {
-    const qm_node_facts facts = {.features = QM_FEATURES};
+    const qm_node_facts facts = {0};
     g_autofree char *text = qm__facts_to_json(&facts);
 
     assert_true(g_str_has_suffix(text,
                                  "\"yields\":1,\"vhost\":1,\"reserves\":1,"
                                  "\"direct\":1,\"lenient\":1,\"idle\":1,"
                                  "\"timers\":1,\"schedule\":1,\"loss\":1}"));
-    assert_true(qm__facts_have(text, QM_FEATURE_RESERVES));
-    assert_true(qm__facts_have("{\"vhost\": 1}", QM_FEATURE_VHOST));
-    assert_false(qm__facts_have("{\"vhost\":0}", QM_FEATURE_VHOST));
-    assert_false(qm__facts_have("{\"yields\":1}", QM_FEATURE_VHOST));
-    assert_false(qm__facts_have("\"vhost\":1", QM_FEATURE_VHOST));
-    assert_false(qm__facts_have(NULL, QM_FEATURE_VHOST));
 }
 
 int

@@ -163,21 +163,6 @@ commands_for_one_that_is_only_restarted(void **state)
 }
 
 static void
-commands_for_luns_of_the_hosts(void **state)
-{
-    const qm_vm_config r = web((qm_vm_config){
-        .vault = (char *) "/dev/disk/by-id/wwn-0x6001405", .reserve = true});
-    g_autofree char *crm = qm__primitive_crm(&r);
-    g_autofree char *pcs = qm__primitive_pcs(&r);
-    const char *const commands[] = {crm, pcs};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(commands); i++)
-        assert_non_null(strstr(commands[i],
-                               "vault=/dev/disk/by-id/wwn-0x6001405 "
-                               "reserve_disks=true"));
-}
-
-static void
 commands_for_disks_without_reservations(void **state)
 {
     const qm_vm_config r =
@@ -217,7 +202,6 @@ main(void)
         cmocka_unit_test(resource_ids_are_xml_ids),
         cmocka_unit_test(commands_name_everything),
         cmocka_unit_test(commands_for_one_that_is_only_restarted),
-        cmocka_unit_test(commands_for_luns_of_the_hosts),
         cmocka_unit_test(commands_for_disks_without_reservations),
         cmocka_unit_test(commands_are_quoted_for_the_shell),
     };

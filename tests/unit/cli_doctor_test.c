@@ -161,7 +161,7 @@ static const struct {
     {"name='memory' value='4000'", "name='memory' value='2999'",
      "capacity@n1 "},
     {"value='200'", "value='0'", "stickiness@web "},
-    {"value='200'", "value='100'", "stickiness@web "},
+    {"value='200'", "value='1'", ""},
     {"name='resource-stickiness'", "name='other'", "stickiness@web "},
     {"name='allow-migrate' value='true'", "name='allow-migrate' value='no'",
      "allow-migrate@web "},

@@ -106,29 +106,19 @@ damage_counts_as_nothing(void **state)
     }
 }
 
-/* What the first version would read of each disk: its first note. */
+/* Releases up to 0.5.0 stored one before the disks of a saved VM. */
 static void
-bars_the_first_version(void **state)
+marker_is_no_disk(void **state)
 {
     uint8_t buf[QM_DISKS_SIZE];
-    g_autoptr(GArray) notes = some_notes(2);
-    g_autoptr(GArray) is = NULL;
+    g_autoptr(GArray) notes = NULL;
 
-    assert_false(qm__disk_notes_unbar(notes));
-    qm__disk_notes_bar(notes, "vd0");
-    qm__disk_notes_bar(notes, "vd0");
-    assert_int_equal(notes->len, 3);
-    qm__disk_notes_out(notes, vm, buf);
-    assert_string_equal((char *) buf + 64, "vd0");
-    assert_false(qm__lun_same((char *) buf + 96, qm__get64(buf + 160), "beaf11",
-                              0x0102030405060708));
-    assert_string_equal((char *) buf + 192, "vd0");
-    assert_string_equal((char *) buf + 224, "beaf11");
-    is = qm__disk_notes_in(buf, vm);
-    assert_string_equal(g_array_index(is, qm_disk_note, 0).serial, "beaf11");
-    assert_true(qm__disk_notes_unbar(is));
-    assert_int_equal(is->len, 2);
-    assert_false(qm__disk_notes_unbar(is));
+    encode(2, buf);
+    qm__put32(buf + 64 + 108, 1);
+    qm__put32(buf + QM_DISKS_SIZE - 4, qm__crc32c(0, buf, QM_DISKS_SIZE - 4));
+    notes = qm__disk_notes_in(buf, vm);
+    assert_int_equal(notes->len, 1);
+    assert_string_equal(g_array_index(notes, qm_disk_note, 0).target, "vd1");
 }
 
 /* The checksum fits, what it covers does not. */
@@ -176,7 +166,7 @@ main(void)
         cmocka_unit_test(format_is_as_documented),
         cmocka_unit_test(comes_back),
         cmocka_unit_test(damage_counts_as_nothing),
-        cmocka_unit_test(bars_the_first_version),
+        cmocka_unit_test(marker_is_no_disk),
         cmocka_unit_test(nonsense_is_left_out),
         cmocka_unit_test(address_without_portal),
         cmocka_unit_test(same_lun),

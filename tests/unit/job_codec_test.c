@@ -54,71 +54,6 @@ test_there_and_back(void **state)
     assert_memory_equal(&back.offer, &m.offer, sizeof m.offer);
 }
 
-/* Nodes of the first release go by the parameters, and do not encrypt without
- * image_secret; nobody else takes a word of them, however long it is. */
-static void
-test_parameters_are_told_and_not_heard(void **state)
-{
-    static const qm_offer_params none;
-    static const char *const told[] = {
-        "\"vault\":\"iscsi://10.0.0.1/iqn.2026-01.org.x:y/2\"",
-        "\"hypervisor\":\"qemu:///system\"",
-        "\"image_secret\":\"5ca1ab1e-0000-4000-8000-00000000beef\"",
-        "\"network_map\":\"n2:a=b\"",
-        "\"reconnect_limit_s\":120",
-        "\"downtime_limit_ms\":300",
-        "\"allow_unfenced\":1",
-    };
-    qm_message m = sample(), back;
-    qm_offer_params *p = &m.offer.params;
-    g_autofree char *text = NULL, *path = g_strnfill(5000, '/');
-    g_autofree char *big = NULL;
-
-    g_strlcpy(p->vault, "iscsi://10.0.0.1/iqn.2026-01.org.x:y/2",
-              sizeof p->vault);
-    g_strlcpy(p->hypervisor, "qemu:///system", sizeof p->hypervisor);
-    g_strlcpy(p->image_secret, "5ca1ab1e-0000-4000-8000-00000000beef",
-              sizeof p->image_secret);
-    g_strlcpy(p->network_map, "n2:a=b", sizeof p->network_map);
-    p->reconnect_limit_s = 120;
-    p->downtime_limit_ms = 300;
-    p->allow_unfenced = 1;
-    text = qm__message_to_json(&m);
-    for (size_t i = 0; i < G_N_ELEMENTS(told); i++)
-        assert_non_null(strstr(text, told[i]));
-    CHECK_OK(read_back(text, &back, &err));
-    assert_memory_equal(&back.offer.params, &none, sizeof none);
-    assert_int_equal(back.offer.timeout_ms, m.offer.timeout_ms);
-    big = g_strdup_printf("{\"hypervisor\":\"%s\",%s", path, text + 1);
-    CHECK_OK(read_back(big, &back, &err));
-    assert_memory_equal(&back.offer.params, &none, sizeof none);
-}
-
-/* As eb2596c writes it. */
-static void
-test_offer_of_the_first_release(void **state)
-{
-    static const char text[] =
-        "{\"quickmig\":1,\"kind\":\"offer\","
-        "\"uuid\":\"abababab-abab-abab-abab-abababababab\","
-        "\"side\":\"source\",\"phase\":\"prepare\",\"live\":true,"
-        "\"name\":\"web\",\"resource\":\"web-vm\",\"image_id\":7,"
-        "\"source\":1,\"target\":2,\"source_name\":\"n1\","
-        "\"target_name\":\"n2\",\"total\":1073741824,"
-        "\"vault\":\"/srv/v\",\"hypervisor\":\"qemu:///system\","
-        "\"reconnect_limit_s\":120,\"timeout_ms\":300000}";
-    static const qm_offer_params none;
-    qm_message m;
-
-    CHECK_OK(read_back(text, &m, &err));
-    assert_int_equal(m.kind, QM_MESSAGE_OFFER);
-    assert_string_equal(m.job.resource, "web-vm");
-    assert_int_equal(m.job.image_id, 7);
-    assert_int_equal(m.offer.timeout_ms, 300000);
-    assert_string_equal(m.offer.key_mark, "");
-    assert_memory_equal(&m.offer.params, &none, sizeof none);
-}
-
 static void
 test_every_kind_and_phase(void **state)
 {
@@ -208,20 +143,12 @@ test_long_reason(void **state)
     g_autofree char *reason = g_strdup_printf(
         "saving it failed:\n\t/%s\u00e4: No space left on device", path);
     g_autofree char *text = NULL;
-    g_autoptr(JsonNode) root = NULL;
     qm_message m = sample(), back;
-    const char *brief;
 
     qm__job_set_text(&m.job, reason);
     text = qm__message_to_json(&m);
     CHECK_OK(read_back(text, &back, &err));
     assert_string_equal(back.job.text, g_strdelimit(reason, "\n\t", ' '));
-    /* What earlier releases read. */
-    root = json_from_string(text, NULL);
-    brief = json_object_get_string_member(json_node_get_object(root), "text");
-    assert_true(strlen(brief) < QM_CAUSE_MAX);
-    assert_true(g_str_has_prefix(brief, "saving it failed:"));
-    assert_true(g_str_has_suffix(brief, ": No space left on device"));
 }
 
 static void
@@ -302,8 +229,6 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_there_and_back),
-        cmocka_unit_test(test_parameters_are_told_and_not_heard),
-        cmocka_unit_test(test_offer_of_the_first_release),
         cmocka_unit_test(test_every_kind_and_phase),
         cmocka_unit_test(test_time),
         cmocka_unit_test(test_wrong_values),

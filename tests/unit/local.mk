@@ -671,10 +671,6 @@ tests_unit_reservation_test_LDADD = \
 tests_unit_reservation_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=qm__lun_open_path
 
-check_PROGRAMS += tests/unit/old_nodes_test
-TESTS += tests/unit/old_nodes_test
-tests_unit_old_nodes_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
-
 check_PROGRAMS += tests/unit/vault_format_codec_test
 TESTS += tests/unit/vault_format_codec_test
 tests_unit_vault_format_codec_test_LDADD = \

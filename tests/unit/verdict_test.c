@@ -17,7 +17,7 @@ typedef struct {
     qm_finding finding;
     const char *says; /* NULL: nothing yet */
     bool offline;
-    bool old; /* a version whose "no" stays */
+    bool alone; /* it has no quickmigd */
 } node;
 
 static qm_told *
@@ -38,11 +38,11 @@ everybody(const node *nodes)
             g_string_append_printf(
                 cib, "<nvpair name=\"quickmig-eligible-web\" value=\"%s\"/>",
                 n->says);
-        g_string_append_printf(
-            cib,
-            "<nvpair name=\"quickmig-facts\" value=\"{&quot;v&quot;:1%s}\"/>"
-            "</instance_attributes></transient_attributes></node_state>",
-            n->old ? "" : ",&quot;yields&quot;:1");
+        if (!n->alone)
+            g_string_append(cib,
+                            "<nvpair name=\"quickmig-facts\" value=\"{}\"/>");
+        g_string_append(
+            cib, "</instance_attributes></transient_attributes></node_state>");
     }
     g_string_append(cib, "</status></cib>");
     told = qm__told_read(cib_of(cib->str));
@@ -55,7 +55,7 @@ survey(node *nodes)
     g_autoptr(qm_told) told = everybody(nodes);
 
     for (int i = 0; i < NODES; i++)
-        if (!nodes[i].offline && !nodes[i].old)
+        if (!nodes[i].offline && !nodes[i].alone)
             nodes[i].says =
                 qm__verdict(told, nodes[i].name, "web", nodes[i].finding);
 }
@@ -157,9 +157,9 @@ test_at_once(void **state)
     expect(nodes, "last", "no", "");
 }
 
-/* The "no" of a version that says it of opinions, for good: not relied on. */
+/* Without quickmigd, a "no" is never lifted, and silence is no consent. */
 static void
-test_old_version(void **state)
+test_without_daemon(void **state)
 {
     node nodes[NODES] = {{"n1", QM_FINDING_NOTHING, "no", false, true},
                          {"n2", QM_FINDING_CERTAIN, "no", false, false},
@@ -167,9 +167,9 @@ test_old_version(void **state)
 
     survey(nodes);
     expect(nodes, "no", "last", "");
-    nodes[0].says = "yes";
+    nodes[0].says = NULL;
     survey(nodes);
-    expect(nodes, "yes", "no", "");
+    expect(nodes, NULL, "last", "");
 }
 
 /* A start that may work yields only to a node without any objection. */
@@ -242,7 +242,7 @@ static void
 test_stranded(void **state)
 {
     g_autoptr(qm_told) failed =
-        beside("yes", "fail-count-web#start_0", "INFINITY");
+        beside("doubt", "fail-count-web#start_0", "INFINITY");
     g_autoptr(qm_told) tried =
         beside("last", "fail-count-web#start_0", "INFINITY");
 
@@ -298,7 +298,7 @@ main(void)
         cmocka_unit_test(test_nobody),
         cmocka_unit_test(test_owner_dies),
         cmocka_unit_test(test_at_once),
-        cmocka_unit_test(test_old_version),
+        cmocka_unit_test(test_without_daemon),
         cmocka_unit_test(test_idle_node),
         cmocka_unit_test(test_likely),
         cmocka_unit_test(test_failed_rehearsal),

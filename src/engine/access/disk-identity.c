@@ -105,32 +105,6 @@ qm__disk_has_grown(qm_engine *e, const qm_disk *disk, uint64_t size)
 }
 
 void
-qm__disks_bar(qm_engine *e)
-{
-    const qm_disk *any = g_ptr_array_index(e->dom->disks, 0);
-    g_autoptr(GError) why = NULL;
-
-    qm__vault_set_deadline(e->vault, qm__engine_storage(e));
-    if (!qm__disks_need_notes(e, &why)) {
-        qm__engine_report(e, "disks", "%s", why->message);
-        return;
-    }
-    qm__disk_notes_bar(e->disk_notes, any->target);
-    e->disks_new = true;
-    qm__disks_note_identity(e);
-}
-
-void
-qm__disks_unbar(qm_engine *e)
-{
-    if (e->disk_notes == NULL || !qm__disk_notes_unbar(e->disk_notes))
-        return;
-    e->disks_new = true;
-    qm__vault_set_deadline(e->vault, qm__engine_storage(e));
-    qm__disks_note_identity(e);
-}
-
-void
 qm__disks_note_identity(qm_engine *e)
 {
     g_autoptr(GError) why = NULL;

@@ -91,7 +91,6 @@ undo_save(qm_engine *e)
     if (!qm__engine_undo_save(e, &why)) {
         qm__engine_report(e, "rollback", "not possible yet: %s", why->message);
     } else if (e->record.state == QM_STATE_RUNNING) {
-        qm__disks_unbar(e);
         qm__room_keep(qm__engine_uuid(e));
     }
 }

@@ -178,16 +178,6 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
            qm__transport_not_ready(e, "its quickmigd does not answer", error);
 }
 
-/* For a target of the first release. */
-static void
-tell_params(const qm_params *p, qm_offer_params *to)
-{
-    qm__offer_tell(to, p->vault, p->hypervisor, p->image_secret,
-                   p->network_map);
-    to->reconnect_limit_s = p->reconnect_limit_s;
-    to->allow_unfenced = p->allow_unfenced;
-}
-
 /* A node that comes back gets its quickmigd and its VMs at the same time.
  * Without that the guest would be paused until Pacemaker calls migrate_from,
  * and meanwhile it runs on.  Where this node has none either, nobody is waited
@@ -227,7 +217,6 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
     }
     if (!qm__engine_key_mark(e, offer.key_mark, error))
         return false;
-    tell_params(&e->params, &offer.params);
     qm__hints_offer(e->migration.hints, &offer);
     QM_CRASH_POINT("offered");
     return await_target(e, target, error);
@@ -259,8 +248,6 @@ agree(qm_engine *e, const qm_node *target, GError **error)
 static bool
 try_save(qm_engine *e, const qm_node *target, GError **error)
 {
-    bool queues;
-
     if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, error) ||
         (e->migration.transport == NULL &&
          !use_transport(
@@ -269,14 +256,9 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
         return false;
     open_hints(e, target);
     qm__hints_job(e->migration.hints)->resets = qm__files_get_reset(e);
-    queues = qm__engine_has_queues(e);
-    if ((queues && !qm__engine_target_knows(e, target, error)) ||
-        !invite_target(e, target, error) || !agree(e, target, error) ||
+    if (!invite_target(e, target, error) || !agree(e, target, error) ||
         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error))
         return false;
-    /* The target may be lost after the commit, and any other node be asked. */
-    if (queues)
-        qm__disks_bar(e);
     qm__fingerprint_hand_over(e);
     return qm__engine_save(e, target, e->t.work, error);
 }
@@ -365,8 +347,6 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return true;
     }
     qm__refusal_record(e, target, why);
-    if (e->record.state == QM_STATE_RUNNING)
-        qm__disks_unbar(e);
     /* quickmig move waits for the reason.  The next image's ID would make the
      * next migration look as if it had failed already. */
     if (e->migration.hints == NULL) {

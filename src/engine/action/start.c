@@ -311,7 +311,6 @@ run_patiently(qm_engine *e, GError **error)
         }
         g_clear_error(&why);
     }
-    qm__disks_unbar(e);
     return true;
 }
 

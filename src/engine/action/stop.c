@@ -230,7 +230,6 @@ has_crashed(qm_engine *e)
 static bool
 save_or_shut_down(qm_engine *e, GError **error)
 {
-    bool queues = qm__engine_need_xml(e, NULL) && qm__engine_has_queues(e);
     bool again = true;
 
     for (unsigned tries = 1;
@@ -239,8 +238,6 @@ save_or_shut_down(qm_engine *e, GError **error)
         g_autoptr(GError) why = NULL;
 
         if (save_patiently(e, &why)) {
-            if (queues)
-                qm__disks_bar(e);
             /* A save succeeds even if it could not end QEMU. */
             return qm__vm_started(qm__engine_uuid(e)) == 0 ||
                    qm__engine_clear(e, e->t.end, error);

@@ -36,6 +36,7 @@ typedef struct {
     qm_engine *e;
     qm_local vm;
     bool level_10;
+    qm_check_mode mode;
     int64_t interval; /* of the monitor, µs */
     bool runs;        /* the guest is neither paused nor asleep */
     bool crash_checked;
@@ -145,7 +146,7 @@ check_health(checkup *c)
     if (c->result == QM_CHECK_COMMAND_FAILED && is_frozen(c))
         return;
     c->agent_checked = c->result == QM_CHECK_PASSED ||
-                       e->params.health_check == QM_CHECK_OFF ||
+                       c->mode == QM_CHECK_OFF ||
                        qm__known_loss(&c->vm) == QM_LOSS_NONE;
 }
 
@@ -260,12 +261,30 @@ is_undisturbed(checkup *c)
            now.generation == c->vm.generation;
 }
 
+/* The default yields to a monitor operation with its own checks, and to a
+ * domain without the means for any. */
+static qm_check_mode
+mode_in_effect(const checkup *c, const qm_health *h)
+{
+    const qm_params *p = &c->e->params;
+
+    return !p->health_check_set && (c->level_10 || h->level_10 ||
+                                    (h->no_channel && qm__params_ping_agent(p)))
+               ? QM_CHECK_OFF
+               : p->health_check;
+}
+
+static bool
+lacks_channel(const checkup *c)
+{
+    return g_error_matches(c->why, QM_ERROR, QM_ERROR_UNSUPPORTED);
+}
+
 static void
 examine(checkup *c, const qm_health *last)
 {
     qm_engine *e = c->e;
-    bool checks =
-        c->runs && (c->level_10 || e->params.health_check != QM_CHECK_OFF);
+    bool checks = c->runs && (c->level_10 || c->mode != QM_CHECK_OFF);
 
     if (e->params.on_guest_crash == QM_ON_CRASH_IGNORE)
         c->crash_checked = true;
@@ -283,10 +302,9 @@ count_result(const checkup *c, qm_health *h)
     const qm_params *p = &c->e->params;
     const qm_health_policy policy = {.grace = p->health_grace_s * QM_S,
                                      .limit = p->health_misses,
-                                     .restart =
-                                         p->health_check == QM_CHECK_RESTART};
+                                     .restart = c->mode == QM_CHECK_RESTART};
     qm_health_verdict verdict =
-        p->health_check == QM_CHECK_OFF
+        c->mode == QM_CHECK_OFF
             ? qm__health_step(h, c->result == QM_CHECK_PASSED, qm__now(),
                               policy.grace, policy.limit)
             : qm__health_assess(h, c->result, qm__now(),
@@ -308,7 +326,8 @@ is_settled(const checkup *c, const qm_health *h)
 
     if (!c->runs || !c->crash_checked || h->crash != QM_GUEST_UNKNOWN)
         return false;
-    return p->health_check == QM_CHECK_OFF || h->checked != QM_GUEST_UNKNOWN ||
+    return c->mode == QM_CHECK_OFF || lacks_channel(c) ||
+           h->checked != QM_GUEST_UNKNOWN ||
            (h->row == 0 && qm__passed(h->since + p->health_grace_s * QM_S));
 }
 
@@ -346,6 +365,8 @@ conclude(const checkup *c, GError **error)
 
     qm__health_read(c->vm.uuid, c->vm.generation, &before);
     h = before;
+    h.level_10 |= c->level_10;
+    h.no_channel |= lacks_channel(c);
     if (c->crash_checked)
         h.crash = c->crash;
     if (counts)
@@ -371,13 +392,12 @@ check_guest(checkup *c, GError **error)
         return true;
     /* A move need not wait for a guest that is silent. */
     g_clear_pointer(&c->e->lock, qm__lock_release);
+    c->mode = mode_in_effect(c, &last);
     examine(c, &last);
-    if (c->level_10 &&
-        g_error_matches(c->why, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-        /* A missing channel says nothing about the guest. */
+    if (c->level_10 && lacks_channel(c))
         qm__engine_report(c->e, "health", "%s", qm__health_advice);
-        c->agent_checked = false;
-    }
+    /* A missing channel says nothing about the guest. */
+    c->agent_checked &= !lacks_channel(c);
     return !is_undisturbed(c) || conclude(c, error);
 }
 

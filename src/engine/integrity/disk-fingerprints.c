@@ -85,7 +85,6 @@ qm__fingerprint_collect(qm_engine *e, int64_t deadline)
         g_autofree char *path = recent_path(e, disk->target);
         qm_recent_writes recent;
 
-        /* A gate of an older release keeps no list. */
         if (qm__gate_recent_writes(qm__engine_uuid(e), disk->target,
                                    MIN(deadline, qm__deadline_in(GATE_TIME)),
                                    &recent, NULL))

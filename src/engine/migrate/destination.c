@@ -453,17 +453,6 @@ qm__engine_decline(qm_engine *e, const qm_message *offer, const GError *why)
     qm__hints_phase(e->migration.hints, QM_PHASE_FAILED, why->message);
 }
 
-/* The source has barred it since its notes were read here. */
-static void
-unbar(qm_engine *e)
-{
-    if (!qm__engine_has_queues(e))
-        return;
-    g_clear_pointer(&e->disk_notes, g_array_unref);
-    if (qm__disks_need_notes(e, NULL))
-        qm__disks_unbar(e);
-}
-
 /* The memory is still on the source or in the vault.  A QEMU that waited here
  * for a file server would postpone the stop, and so keep the VM from running
  * elsewhere. */
@@ -531,7 +520,6 @@ receive_locked(qm_engine *e, const qm_message *offer, GError **error)
         !qm__note_write(qm__engine_uuid(e), QM_NOTE_ARRIVING, "yes\n", error) ||
         !transport->receive(e, offer, error))
         return false;
-    unbar(e);
     qm__engine_done(e);
     return true;
 }

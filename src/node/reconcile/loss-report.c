@@ -8,8 +8,7 @@
  *   reach:VM=TIME  this node could take it over; TIME is copied from the above
  *   fence          this node intends to have itself fenced
  *
- * The copied time dates an answer without synchronized clocks.  Older releases
- * do not answer, so they are never counted on.
+ * The copied time dates an answer without synchronized clocks.
  *
  * While all reports are empty, they are read once a minute.  A message
  * announces the first word of one.

@@ -19,7 +19,6 @@
 #include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
 #include "pass.h"
-#include "rating/facts.h"
 #include "virt/stall.h"
 #include "virt/vm.h"
 #include "pacemaker/edit/vm-config.h"
@@ -276,14 +275,13 @@ claim_arrivals(qm_pass *p, GError **error)
 }
 
 /* Only the scheduler can evaluate parameters, so that waits for a loss.  Until
- * then, all guests are watched if any has the parameter. */
+ * then, all guests are watched. */
 static bool
 read_parameters(qm_pass *p, GError **error)
 {
-    bool in_use = strstr(p->cib->text, "on_storage_loss") != NULL;
     g_autoptr(qm_given) given = NULL;
 
-    QM_EACH_IN (qm_pass_vm, vm, in_use ? p->node.vms : NULL) {
+    QM_EACH_IN (qm_pass_vm, vm, p->node.vms) {
         qm_vm_view *v = &vm->view;
         const qm_params *params;
 
@@ -302,15 +300,14 @@ read_parameters(qm_pass *p, GError **error)
     return true;
 }
 
+/* A quickmigd announces the losses of its node. */
 static bool
-all_announce_losses(const qm_cib *cib)
+all_run_daemon(const qm_cib *cib)
 {
     g_autoptr(qm_told) told = qm__told_read(cib);
 
     for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
-        if (qm__told_is_online(told, *n) &&
-            !qm__facts_have(qm__told_get(told, *n, QM_TOLD_FACTS, NULL),
-                            QM_FEATURE_LOSS))
+        if (qm__told_is_online(told, *n) && !qm__told_has_daemon(told, *n))
             return false;
     return true;
 }
@@ -340,7 +337,7 @@ qm__pass_observe(qm_pass *p, GError **error)
         return false;
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         busy |= observe_vm(p, vm);
-    if (p->routine && !busy && all_announce_losses(p->cib))
+    if (p->routine && !busy && all_run_daemon(p->cib))
         p->reports = g_hash_table_new(g_str_hash, g_str_equal);
     else if (!qm__loss_reports_read(p, error))
         return false;

@@ -11,7 +11,6 @@
 #include "base/strv.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/model/published.h"
-#include "rating/facts.h"
 
 #define ATTRIBUTE     "quickmig-backup-run"
 #define SAME_ROUND    (5 * 60 * QM_S)
@@ -43,24 +42,6 @@ qm__timer_announce(const qm_op_context *ctx, GStrv resources)
                           qm__deadline_in(ANNOUNCE_TIME)};
 }
 
-static bool
-has_old_node(const qm_op_context *ctx)
-{
-    g_autoptr(qm_told) told = NULL;
-    g_autoptr(qm_cib) cib = NULL;
-
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
-        return false;
-    told = qm__told_read(cib);
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++) {
-        const char *facts = qm__told_get(told, *n, QM_TOLD_FACTS, NULL);
-
-        if (facts != NULL && !qm__facts_have(facts, QM_FEATURE_TIMERS))
-            return true;
-    }
-    return false;
-}
-
 static void
 drop_announced(const char *value, int64_t since_us, GPtrArray *refs)
 {
@@ -73,13 +54,10 @@ drop_announced(const char *value, int64_t since_us, GPtrArray *refs)
             g_ptr_array_remove_index(refs, i);
 }
 
-/* Release 0.3.0 announces nothing, so any VM may be on its list. */
 void
 qm__timer_drop_covered(const qm_op_context *ctx, const qm_timer_run *run,
                        GPtrArray *refs)
 {
-    if (has_old_node(ctx))
-        g_ptr_array_set_size(refs, 0);
     for (;; g_usleep(QM_S)) {
         g_autoptr(GHashTable) runs = NULL;
         g_autoptr(GList) values = NULL;

@@ -7,7 +7,6 @@
 #include "base/strv.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/model/published.h"
-#include "rating/facts.h"
 
 GStrv
 qm__schedule_nodes(const qm_cib *cib)
@@ -16,9 +15,7 @@ qm__schedule_nodes(const qm_cib *cib)
     GStrv nodes = g_new0(char *, 1);
 
     for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
-        if (qm__told_is_online(told, *n) &&
-            qm__facts_have(qm__told_get(told, *n, QM_TOLD_FACTS, NULL),
-                           QM_FEATURE_SCHEDULE))
+        if (qm__told_is_online(told, *n) && qm__told_has_daemon(told, *n))
             qm__strv_append(&nodes, *n);
     return nodes;
 }
@@ -51,10 +48,9 @@ warn_of_gaps(const qm_op_context *ctx, const qm_cib *cib,
 
         if (node == NULL || qm__strv_has(able, node))
             continue;
-        qm__op_warn(
-            ctx,
-            "the VMs on %s are not backed up until it runs a current quickmigd",
-            node);
+        qm__op_warn(ctx,
+                    "the VMs on %s are not backed up until it runs quickmigd",
+                    node);
         qm__strv_append(&able, node);
     }
 }

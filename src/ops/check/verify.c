@@ -231,7 +231,7 @@ why_no_answer(const verification *v, const task *t)
         return "quickmigd does not run there";
     if (t->ticket == 0 && t->first_asked != 0 &&
         qm__now() - t->first_asked > CONFIRM_TIME)
-        return "its quickmigd does not answer, or is too old";
+        return "its quickmigd does not answer";
     return qm__passed(t->deadline) ? "timed out waiting for the result" : NULL;
 }
 

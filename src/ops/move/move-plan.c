@@ -109,8 +109,6 @@ check_direct(qm_move_plan *p, const qm_params *params)
 {
     const char *vm = p->survey.target->resource;
     const char *uri = params->migration_uri;
-    const char *facts =
-        qm__told_get(p->survey.told, p->target, QM_TOLD_FACTS, NULL);
 
     if (uri == NULL ||
         (params->image_secret != NULL && !qm__migration_uri_is_encrypted(uri)))
@@ -121,9 +119,6 @@ check_direct(qm_move_plan *p, const qm_params *params)
                 ? "with an image_secret, migration_uri must use TLS or SSH"
                 : "direct migration needs a migration_uri",
             vm);
-    else if (facts != NULL && !qm__facts_have(facts, QM_FEATURE_DIRECT))
-        add_check(p, "mode", false,
-                  "quickmig on %s is too old for direct migration", p->target);
 }
 
 /* Can its memory get there? */
@@ -206,8 +201,7 @@ static qm_peer *
 ask_for_load(const qm_move_survey *l)
 {
     if (l->record.state != QM_STATE_RUNNING || l->target->resource == NULL ||
-        !qm__facts_have(qm__told_get(l->told, l->where, QM_TOLD_FACTS, NULL),
-                        QM_FEATURE_DIRECT))
+        !qm__told_has_daemon(l->told, l->where))
         return NULL;
     return qm__guest_load_ask(l->record.owner.id, l->info.uuid,
                               l->target->resource);

@@ -95,18 +95,6 @@ may_precopy(const qm_mover *v, const qm_resource *r)
            qm__params_transport(&params)->can_precopy;
 }
 
-/* A source of the first release writes unencrypted unless it is sent the
- * secret. */
-static void
-set_offer_params(const qm_params *p, qm_offer_params *to)
-{
-    qm__offer_tell(to, p->vault, p->hypervisor, p->image_secret,
-                   p->network_map);
-    to->downtime_limit_ms = p->downtime_limit_ms;
-    to->reconnect_limit_s = p->reconnect_limit_s;
-    to->allow_unfenced = p->allow_unfenced;
-}
-
 /* @ret_wanted: false: it is not pre-copied. */
 static bool
 make_offer(const qm_mover *v, qm_offer *offer, bool *ret_wanted, GError **error)
@@ -121,7 +109,6 @@ make_offer(const qm_mover *v, qm_offer *offer, bool *ret_wanted, GError **error)
         if (strcmp(r->id, v->target->resource) != 0)
             continue;
         *ret_wanted = may_precopy(v, r);
-        set_offer_params(r->params, &offer->params);
     }
     offer->timeout_ms = (uint32_t) (qm__remaining(v->deadline) / QM_MS);
     return true;

@@ -98,8 +98,6 @@ is_given(const qm_vm_config *p, const char *name)
     return strcmp(name, "vault") == 0 ||
            (p->hypervisor != NULL && strcmp(name, "hypervisor") == 0) ||
            (p->unfenced && strcmp(name, "allow_unfenced") == 0) ||
-           (p->reserve && strcmp(name, "reserve_disks") == 0) ||
-           (p->checks.health_chosen && strcmp(name, "health_check") == 0) ||
            ((p->bound || p->teamed) && strcmp(name, "stop_action") == 0);
 }
 

@@ -95,7 +95,6 @@ summarize(const qm_protect_result *p, qm_protected *ret)
                           .crm = qm__vm_config_crm(p->plan),
                           .pcs = qm__vm_config_pcs(p->plan)};
     memcpy(ret->uuid, p->dom->uuid, QM_UUID_LEN);
-    /* An older release rejects a result with a member that it does not know. */
     if (p->before != NULL && g_strcmp0(p->before->provider, "heartbeat") != 0)
         ret->replaced_provider = g_strdup(p->before->provider);
 }

@@ -185,14 +185,6 @@ check_libvirt(const protection *p, GError **error)
     return true;
 }
 
-/* For the first VM, the nodes are asked only once quickmigd runs. */
-static bool
-will_reserve(const protection *p)
-{
-    return p->plan->reserve ||
-           (p->plan->daemon && qm__attached_disks_count(p->dom) > 0);
-}
-
 static bool
 plan_handover(protection *p, GError **error)
 {
@@ -201,7 +193,8 @@ plan_handover(protection *p, GError **error)
                                      .dom = p->dom,
                                      .state = p->record.state,
                                      .rate = p->rate,
-                                     .reserves = will_reserve(p),
+                                     .reserves =
+                                         qm__attached_disks_count(p->dom) > 0,
                                      .dry_run = p->request->dry_run};
 
     if (!(p->defined & QM_DEFINED_ACTIVE) ||
@@ -315,14 +308,10 @@ make_plan(protection *p, GError **error)
     p->plan->teamed = p->dom->teamed;
     p->plan->teardown = p->dom->teardown;
     p->plan->bound = p->dom->bound != NULL;
-    p->plan->reserve = qm__attached_disks_reservable(cib, p->dom);
     p->plan->ties = qm__storage_deps_for(cib, p->plan->id, p->hardware,
                                          qm__vault_path(p->url));
 
-    return qm__vm_checks_plan(p->ctx, cib, p->dom->has_agent,
-                              p->request->health_check, &p->plan->checks,
-                              error) &&
-           qm__protect_plan_migration(p, cib, error);
+    return qm__protect_plan_migration(p, cib, error);
 }
 
 /* The VM passed the other checks when it was protected.  Its agent sorts out

@@ -12,11 +12,11 @@
 #include "ops/check/preflight.h"
 #include "base/timeouts.h"
 #include "config/param-value.h"
-#include "ops/cluster/old-nodes.h"
 #include "ops/handover/firmware-transfer.h"
 #include "ops/resource/vd-params.h"
 #include "previous-params.h"
 #include "protect.h"
+#include "virt/health.h"
 #include "virt/monitor-scripts.h"
 #include "virt/vm-define.h"
 #include "ops/lookup/transfer-rate.h"
@@ -37,34 +37,28 @@ add(GStrvBuilder *pairs, const char *name, const char *value)
 }
 
 static bool
-as_requested(const qm_protect_result *p, const char *old_node,
-             qm_migration_params *ret, GError **error)
+as_requested(const qm_protect_result *p, qm_migration_params *ret,
+             GError **error)
 {
     if (!qm__migration_uri_check(p->request->migration_uri, error))
         return qm__fail_prefixed(error, "--migration-uri: ");
     ret->uri = g_strdup(p->request->migration_uri);
-    return old_node == NULL ||
-           qm__refuse(error,
-                      "--migration-uri needs a newer quickmig on node %s",
-                      old_node);
+    return true;
 }
 
 static void
-as_before(const qm_protect_result *p, const qm_cib *cib, const char *old_node,
+as_before(const qm_protect_result *p, const qm_cib *cib,
           qm_migration_params *ret, GPtrArray *lapses)
 {
     g_autoptr(GError) why = NULL;
 
-    if (qm__migration_params_of_vd(cib, p->before->id, ret, &why) &&
-        (ret->uri == NULL || old_node == NULL))
+    if (qm__migration_params_of_vd(cib, p->before->id, ret, &why))
         return;
     qm__migration_params_clear(ret);
     g_ptr_array_add(
-        lapses, g_strdup_printf("its transport (%s%s): it migrates like a new "
+        lapses, g_strdup_printf("its transport (%s): it migrates like a new "
                                 "VM, unless you set migration_uri",
-                                why != NULL ? why->message
-                                            : "quickmig is too old on node ",
-                                why != NULL ? "" : old_node));
+                                why->message));
 }
 
 static void
@@ -91,8 +85,8 @@ plan_scripts(const qm_protect_result *p, const char *scripts,
 
     add(pairs, "monitor_scripts", scripts);
     add(pairs, "health_timeout", G_STRINGIFY(SCRIPTS_S));
-    if (mode == NULL)
-        add(pairs, "health_check", passed ? "restart" : "report");
+    if (mode == NULL && passed)
+        add(pairs, "health_check", "restart");
     if (why != NULL || (!runs && mode == NULL))
         g_ptr_array_add(
             lapses,
@@ -168,8 +162,7 @@ apply_defaults(qm_protect_result *p, const qm_cib *cib, char **uri,
         qm__previous_params_find(p->plan, NULL);
     if (p->plan->more != NULL)
         return true;
-    if (*uri == NULL &&
-        qm__old_nodes_accept(cib, p->plan->id, "migration_uri", usual, NULL))
+    if (*uri == NULL)
         *uri = g_steal_pointer(&usual);
     add(pairs, "image_secret", secret);
     return again || qm__image_key_fetch(p->ctx, vm, secret, &p->key, error) ||
@@ -196,17 +189,22 @@ bool
 qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
                            GError **error)
 {
-    g_autofree char *old_node = qm__strict_node(cib);
     g_autoptr(GStrvBuilder) pairs = g_strv_builder_new();
     g_autoptr(GPtrArray) lapses = g_ptr_array_new_with_free_func(g_free);
     g_auto(qm_migration_params) params = {0};
     const char *stop_action = p->request->stop_action;
+    const char *health = p->request->health_check;
 
+    if (health != NULL && strcmp(health, "off") != 0 && !p->dom->has_agent)
+        return qm__refuse(error,
+                          "--health-check=%s needs a guest agent channel in "
+                          "the domain XML: add " QM_AGENT_CHANNEL,
+                          health);
     if (p->request->migration_uri != NULL) {
-        if (!as_requested(p, old_node, &params, error))
+        if (!as_requested(p, &params, error))
             return false;
     } else if (p->before != NULL) {
-        as_before(p, cib, old_node, &params, lapses);
+        as_before(p, cib, &params, lapses);
     }
     if (!apply_defaults(p, cib, &params.uri, pairs, error))
         return false;
@@ -215,6 +213,7 @@ qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
     else
         plan_timeout(p, qm__config_params(NULL));
     add(pairs, "stop_action", stop_action);
+    add(pairs, "health_check", health);
     if (params.uri != NULL) {
         add(pairs, "migration_uri", params.uri);
         add(pairs, "migration_address", params.address);

@@ -163,10 +163,8 @@ qm__protect_watch(const GPtrArray *wave)
     }
     await_starts(wave);
     QM_EACH_IN (protection, p, wave) {
-        if (is_new(p)) { /* all nodes check it now */
-            p->plan->daemon |= p->plan->daemon_made;
+        if (is_new(p)) /* all nodes check it now */
             qm__hints_changed(p->dom->uuid, p->dom->name, p->plan->id);
-        }
         g_clear_pointer(&p->entry, qm__op_unregister);
         p->ctx = NULL;
     }

@@ -303,7 +303,6 @@ qm__protect_prepare(protection *p)
     bool dry_run = p->request->dry_run;
 
     if (p->error == NULL && p->completed == NULL && confirm(p, &p->error) &&
-        qm__attached_disks_plan(p->ctx, p->dom, dry_run, p->plan, &p->error) &&
         !dry_run && make_vault(p, &p->error))
         (void) hand_over(p, &p->error);
 }

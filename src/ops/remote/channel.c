@@ -19,18 +19,12 @@
 #define RETRY_MS    20 /* under flow control, and while a key is published */
 #define SEND_WITHIN (60 * QM_S)
 
-/* The CIB's ACLs guard a permanent node attribute.  A transient one proves
- * nothing: Pacemaker writes each update with the rights of whoever created the
- * attribute.  It is all that release 0.2.0 has. */
-#define TRANSIENT_KEY "quickmig-request-key"
-
 struct qm_channel {
     GMutex mutex;
     cpg_handle_t handle;
     bool initialized;
     int fd;
     qm_seal *seal;
-    bool caller, authenticated;
     uint32_t node, pid; /* the other side; pid 0: its hello has not come */
     qm_hello hello;
     GQueue in; /* GBytes, sealed */
@@ -138,9 +132,11 @@ await_input(const qm_channel *c, int timeout_ms)
 
 /* --- keys ---------------------------------------------------------------- */
 
+/* The CIB's ACLs guard a permanent node attribute.  A transient one would prove
+ * nothing: Pacemaker writes each update with the rights of its creator. */
 typedef struct {
-    char *node;                  /* its name */
-    char *permanent, *transient; /* NULL: not set */
+    char *node;      /* its name */
+    char *permanent; /* NULL: not set */
 } published_keys;
 
 static void
@@ -148,7 +144,6 @@ clear_keys(published_keys *keys)
 {
     g_free(keys->node);
     g_free(keys->permanent);
-    g_free(keys->transient);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(published_keys, clear_keys)
 
@@ -171,8 +166,6 @@ read_keys(const char *name, uint32_t id, int64_t deadline, published_keys *ret,
                         name != NULL ? name : number);
     ret->node = g_strdup(node->name);
     ret->permanent = g_strdup(qm__attr(node->attributes, QM_NODE_KEY));
-    ret->transient =
-        g_strdup(qm__cib_transient(cib, node->name, TRANSIENT_KEY));
     return true;
 }
 
@@ -222,44 +215,26 @@ await_hello(qm_channel *c, int64_t deadline, GError **error)
 {
     for (dispatch(c); c->pid == 0; dispatch(c)) {
         if (c->lost || qm__passed(deadline))
-            return qm__fail(
-                error, QM_ERROR_TIMEOUT,
-                "it does not answer; it may have an older quickmig");
+            return qm__fail(error, QM_ERROR_TIMEOUT, "it does not answer");
         await_input(c, qm__remaining_ms(deadline));
     }
     return true;
 }
 
-/* A caller settles for the transient key only of a node that has no other.  A
- * callee accepts it just to deliver its refusal. */
 static bool
 check_key(qm_channel *c, int64_t deadline, GError **error)
 {
     g_autofree char *key = key_text(&c->hello);
-    g_autofree char *own = key_text(qm__seal_hello(c->seal));
 
     do {
         g_auto(published_keys) other = {0};
 
-        if (!read_keys(NULL, c->node, deadline, &other, NULL))
-            continue;
-        c->authenticated = g_strcmp0(other.permanent, key) == 0;
-        if (c->authenticated)
+        if (read_keys(NULL, c->node, deadline, &other, NULL) &&
+            g_strcmp0(other.permanent, key) == 0)
             return qm__seal_meet(c->seal, &c->hello, error);
-        if (g_strcmp0(other.transient, key) == 0 &&
-            (!c->caller || other.permanent == NULL))
-            return qm__cluster_tell(TRANSIENT_KEY, own, deadline, error) &&
-                   qm__seal_meet(c->seal, &c->hello, error);
     } while (again(CS_ERR_TRY_AGAIN, deadline));
     return qm__fail(error, QM_ERROR_AUTH,
-                    "its key does not match its node attribute " QM_NODE_KEY
-                    "; if the node was downgraded, delete that attribute");
-}
-
-bool
-qm__channel_authenticated(const qm_channel *c)
-{
-    return c->authenticated;
+                    "its key does not match its node attribute " QM_NODE_KEY);
 }
 
 /* --- opening ------------------------------------------------------------- */
@@ -273,7 +248,6 @@ open_channel(uint64_t id, uint32_t node, bool caller, int64_t deadline,
 
     g_mutex_init(&c->mutex);
     c->node = node;
-    c->caller = caller;
     if (!load_key(caller, &c->seal, error) || !join(c, id, deadline, error))
         return NULL;
     (void) cpg_local_get(c->handle, &self); /* 0 is not in the CIB */

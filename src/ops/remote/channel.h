@@ -24,9 +24,6 @@ bool qm__channel_call(uint32_t node, int64_t deadline, qm_channel **ret,
 /* The other side, for a QM_MESSAGE_REQUEST from @node. */
 bool qm__channel_accept(uint64_t id, uint32_t node, int64_t deadline,
                         qm_channel **ret, GError **error);
-/* Is the other side root on its node?  If not, it may be an older release or
- * any member of haclient: run nothing for it. */
-bool qm__channel_authenticated(const qm_channel *c);
 void qm__channel_close(qm_channel *c);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_channel, qm__channel_close)
 

@@ -9,7 +9,6 @@
 #include "ops/lookup/vm-report.h"
 #include "ops/remote/local-vm.h"
 #include "pacemaker/cib.h"
-#include "rating/facts.h"
 #include "vault/source-note.h"
 
 typedef struct {
@@ -71,8 +70,7 @@ bool
 qm__can_hold(const qm_told *told, const char *node)
 {
     return node != NULL && qm__told_is_online(told, node) &&
-           qm__facts_have(qm__told_get(told, node, QM_TOLD_FACTS, NULL),
-                          QM_FEATURE_IDLE);
+           qm__told_has_daemon(told, node);
 }
 
 static bool

@@ -142,18 +142,6 @@ serve(session *s, const qm_remote_op *const *ops, GVariant *call)
     reply(s, g_variant_new("a{sv}", NULL), error);
 }
 
-static void
-refuse_caller(session *s)
-{
-    g_autoptr(GError) error = g_error_new_literal(
-        QM_ERROR, QM_ERROR_REFUSED,
-        "the VM's node cannot authenticate this request: run the command as "
-        "root there, or upgrade quickmig on this node");
-
-    qm__warning("refused a request that was not made with a node's key");
-    reply(s, g_variant_new("a{sv}", NULL), error);
-}
-
 void
 qm__remote_serve(qm_channel *channel, const qm_remote_op *const *ops)
 {
@@ -182,10 +170,7 @@ qm__remote_serve(qm_channel *channel, const qm_remote_op *const *ops)
     call = qm__remote_value(message, "run", "(sa{sv}a{sv})");
     if (call == NULL)
         return;
-    if (qm__channel_authenticated(channel))
-        serve(&s, ops, call);
-    else
-        refuse_caller(&s);
+    serve(&s, ops, call);
     qm__fields_clear(qm__context_fields, &s.ctx);
     /* corosync may drop the last message of a process that leaves. */
     deadline = qm__deadline_in(CALLER_GIVES);

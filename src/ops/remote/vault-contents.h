@@ -39,8 +39,7 @@ qm__op_vault_contents(const qm_op_context *ctx, const qm_vm_ref *ref,
                       unsigned parts, qm_vault_contents *ret, GError **error);
 void qm__vault_contents_clear(qm_vault_contents *contents);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_contents, qm__vault_contents_clear)
-/* The same on @node, where the VM runs, with the answers of its QEMU.  A node
- * of release 0.4.0 or older gives none. */
+/* The same on @node, where the VM runs, with the answers of its QEMU. */
 bool
 qm__op_query_qemu(const qm_op_context *ctx, const qm_vm_ref *ref,
                   const char *node, qm_vault_contents *ret, GError **error);

@@ -6,13 +6,9 @@
 #include "config.h"
 #include <string.h>
 #include <quickmig/error.h>
-#include "ops/cluster/old-nodes.h"
 #include "ops/lookup/resource-defaults.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-given.h"
-#include "virt/health.h"
-#include "pacemaker/model/published.h"
-#include "rating/facts.h"
 #include "resource-plan.h"
 #include "storage-deps.h"
 #include "pacemaker/change.h"
@@ -114,16 +110,14 @@ choose_id(const qm_cib *cib, const char *vm_name)
     return id;
 }
 
-/* Is the cluster's default above every rating? */
+/* Does the cluster's default keep a VM where it is? */
 static bool
 default_is_sticky(const qm_cib *cib)
 {
     const char *value =
         qm__attr_unconditional(cib->rsc_defaults, "resource-stickiness");
 
-    return value != NULL &&
-           (strstr(value, "INFINITY") == value ||
-            g_ascii_strtoll(value, NULL, 10) > QM_STICKINESS / 2);
+    return qm__cib_score(value) > 0;
 }
 
 /* The clone's id; NULL: there is none. */
@@ -192,49 +186,6 @@ qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate)
         qm__stop_timeout_at(p->memory, p->teardown, QM_STOP_TIMEOUT, rate);
 }
 
-char *
-qm__strict_node(const qm_cib *cib)
-{
-    QM_EACH (n, cib != NULL ? cib->states : NULL) {
-        const char *facts = qm__cib_transient(cib, n->name, QM_TOLD_FACTS);
-
-        if (facts != NULL && !qm__facts_have(facts, QM_FEATURE_YIELDS))
-            return g_strdup(n->name);
-    }
-    return NULL;
-}
-
-bool
-qm__vm_checks_plan(const qm_op_context *ctx, const qm_cib *cib, bool has_agent,
-                   const char *health, qm_vm_checks *ret, GError **error)
-{
-    g_autofree char *strict = qm__strict_node(cib);
-    bool wanted = health != NULL && strcmp(health, "off") != 0;
-
-    if (wanted && !has_agent)
-        return qm__refuse(error,
-                          "--health-check=%s needs a guest agent channel in "
-                          "the domain XML: add " QM_AGENT_CHANNEL,
-                          health);
-    if (wanted && strict != NULL)
-        return qm__refuse(error,
-                          "--health-check=%s needs a newer quickmig on node %s",
-                          health, strict);
-    *ret = (qm_vm_checks){.health_chosen = health != NULL};
-    if (strict != NULL) {
-        qm__op_warn(
-            ctx,
-            "the quickmig on node %s is too old for protect_networks, "
-            "on_storage_loss and health_check: set them after upgrading it",
-            strict);
-        return true;
-    }
-    ret->networks = ret->storage = true;
-    if (health != NULL || has_agent)
-        ret->health = health != NULL ? health : "report";
-    return true;
-}
-
 /* As Pacemaker's scheduler sees it. */
 static bool
 can_fence(const qm_cib *cib)
@@ -270,8 +221,7 @@ qm__vm_config_plan_for(const qm_cib *cib, const char *id, const char *vault,
 {
     g_autoptr(qm_vm_config) p = g_new0(qm_vm_config, 1);
 
-    if (!check_vault(cib, vault, error) ||
-        !qm__old_nodes_accept(cib, id, "vault", vault, error))
+    if (!check_vault(cib, vault, error))
         return false;
     p->id = g_strdup(id);
     p->vault = g_strdup(vault);

@@ -28,14 +28,6 @@ bool
 qm__vm_config_plan_for(const qm_cib *cib, const char *id, const char *vault,
                        const char *hypervisor, unsigned vcpus, uint64_t memory,
                        bool stopped, qm_vm_config **ret, GError **error);
-/*
- * The checks for a new resource.  @cib may be NULL.  @health: the
- * administrator's choice for health_check; NULL: none.  REFUSED: that choice
- * would have no effect.
- */
-bool
-qm__vm_checks_plan(const qm_op_context *ctx, const qm_cib *cib, bool has_agent,
-                   const char *health, qm_vm_checks *ret, GError **error);
 /* REFUSED: Pacemaker starts and stops nothing, because fencing is enabled and
  * there is no fence device. */
 bool qm__require_managed(const qm_cib *cib, GError **error);
@@ -51,9 +43,6 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_vm_config, qm__vm_config_free)
 void qm__resource_constraints(const qm_cib *cib, const char *id, GStrv *ret_own,
                               GStrv *ret_foreign);
 
-/* A node with the early 0.1.0, whose agent rejects unknown parameters: that
- * would stop the VM on all nodes.  NULL: none is known.  The caller frees. */
-char *qm__strict_node(const qm_cib *cib);
 /* Adds the clone of quickmigd, as the first protect would. */
 bool
 qm__need_daemons(const qm_op_context *ctx, const qm_cib *cib, GError **error);

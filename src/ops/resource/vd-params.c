@@ -9,7 +9,6 @@
 #include <string.h>
 #include "base/parse.h"
 #include "config/param-value.h"
-#include "ops/cluster/old-nodes.h"
 #include "vd-params.h"
 #include "virtual-domain.h"
 
@@ -68,8 +67,7 @@ set(translation *t, const qm_attr *from, const char *name, const char *value)
     g_autoptr(GError) why = NULL;
     g_autofree char *plain = NULL;
 
-    if (!qm__parameter_parse(qm__parameter_find(name), value, &plain, &why) ||
-        !qm__old_nodes_accept(t->cib, t->id, name, plain, &why)) {
+    if (!qm__parameter_parse(qm__parameter_find(name), value, &plain, &why)) {
         lapse(t, from->name, from->value, why->message);
         return;
     }

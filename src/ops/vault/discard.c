@@ -11,7 +11,6 @@
 #include "ops/registry.h"
 #include "hints/hints.h"
 #include "ops/lookup/vm-report.h"
-#include "vault/disk-note.h"
 
 typedef struct {
     qm_facts facts;
@@ -108,16 +107,6 @@ drop(const qm_op_context *ctx, qm_vault *vault, attempt *r,
     return true;
 }
 
-/* Any version may boot it now. */
-static void
-unbar(qm_vault *vault)
-{
-    g_autoptr(GArray) notes = NULL;
-
-    if (qm__disk_notes_read(vault, &notes, NULL) && qm__disk_notes_unbar(notes))
-        (void) qm__disk_notes_write(vault, notes, NULL); /* a start does it */
-}
-
 static bool
 run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
@@ -146,7 +135,6 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     r.image_id = record.image_id;
     if (!drop(ctx, vault, &r, &dropped, error))
         return false;
-    unbar(vault);
     qm__hints_changed(r.info->uuid, r.info->name, target->resource);
     *ret = (qm_discard_result){.info = *r.info, .dropped = dropped};
     return true;

@@ -39,22 +39,6 @@ qm__vault_create_result_clear(qm_vault_create_result *c)
     g_free(c->pcs);
 }
 
-/* Reserves only if all nodes support it: any other would start the VM and have
- * its writes rejected. */
-static void
-plan_reservations(const qm_op_context *ctx, qm_vault_create_result *c,
-                  unsigned luns)
-{
-    g_autoptr(qm_cib) cib = NULL;
-
-    if (luns == 0)
-        return;
-    c->reserve = qm__cib_load(qm__op_deadline(ctx), &cib, NULL) &&
-                 qm__attached_disks_reservable(cib, c->dom);
-    if (!c->reserve)
-        g_ptr_array_add(c->warnings, qm__attached_disks_warning(luns));
-}
-
 static void
 collect_warnings(const qm_op_context *ctx, qm_vault_create_result *c,
                  char *size_warning)
@@ -74,7 +58,6 @@ collect_warnings(const qm_op_context *ctx, qm_vault_create_result *c,
                 g_strdup_printf("disk %s was not checked, its LUN cannot be "
                                 "reached from here: %s",
                                 check->disk->target, check->why));
-    plan_reservations(ctx, c, luns);
     g_ptr_array_extend_and_steal(
         c->warnings,
         qm__weak_texts(c->dom->name, c->xml, qm__vault_path(c->url)));
@@ -183,23 +166,17 @@ static void
 make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
 {
     char *id = qm__resource_id(c->dom->name);
-    g_autoptr(qm_cib) cib = NULL;
     qm_vm_config r = {.id = id,
                       .vault = c->url->text,
                       .hypervisor = ctx->connect,
                       .memory = c->dom->memory,
                       .teardown = c->dom->teardown,
                       .teamed = c->dom->teamed,
-                      .bound = c->dom->bound != NULL,
-                      .reserve = c->reserve};
+                      .bound = c->dom->bound != NULL};
 
     QM_EACH_IN (const qm_disk_check, check, c->checks)
         r.unfenced |= check->unfenced;
     qm__vm_config_set_rate(&r, 0);
-    /* There may be no cluster yet, and no choice was made to be refused. */
-    (void) qm__cib_load(qm__op_deadline(ctx), &cib, NULL);
-    (void) qm__vm_checks_plan(ctx, cib, c->dom->has_agent, NULL, &r.checks,
-                              NULL);
     c->resource = id;
     c->crm = qm__primitive_crm(&r);
     c->pcs = qm__primitive_pcs(&r);

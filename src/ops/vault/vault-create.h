@@ -23,7 +23,6 @@ typedef struct {
     qm_domxml *dom;
     GPtrArray *checks;   /* qm_disk_check */
     GPtrArray *warnings; /* char *; also reported through the context */
-    bool reserve;        /* its host-attached LUNs will be reserved */
     qm_vault_info info;
     char *resource;  /* the suggested id */
     char *crm, *pcs; /* commands that create the resource */

@@ -14,7 +14,6 @@
 #include "engine/action/reclaim.h"
 #include "ops/handover/handover.h"
 #include "ops/remote/local-vm.h"
-#include "ops/cluster/old-nodes.h"
 #include "ops/lookup/pool.h"
 #include "ops/check/preflight.h"
 #include "ops/registry.h"
@@ -237,16 +236,6 @@ check_destination(const relocation *r, const char *xml, const qm_url *space,
 }
 
 static bool
-check_old_nodes(const relocation *r, GError **error)
-{
-    g_autoptr(qm_cib) cib = NULL;
-
-    return qm__cib_load(qm__op_deadline(r->ctx), &cib, error) &&
-           qm__old_nodes_accept(cib, r->target->resource, "vault", r->to,
-                                error);
-}
-
-static bool
 plan(relocation *r, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
@@ -266,7 +255,7 @@ plan(relocation *r, GError **error)
     }
     return choose_address(r, xml, &space, error) &&
            (strcmp(r->from, r->to) == 0 ||
-            (may_move(&record, r, error) && check_old_nodes(r, error) &&
+            (may_move(&record, r, error) &&
              check_destination(r, xml, space, &record, error)));
 }
 

@@ -13,7 +13,6 @@
 #include "domain/domxml.h"
 #include "ops/handover/firmware-transfer.h"
 #include "image/room.h"
-#include "ops/cluster/old-nodes.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/probe-history.h"
@@ -93,13 +92,9 @@ edit(const setter *s, qm_draft *d, GError **error)
 
     if (qm__cib_primitive(s->cib, id) == NULL)
         return qm__refuse(error, "resource %s no longer exists", id);
-    for (guint i = 0; i < s->values->len; i++) {
-        const char *name = s->result->names->pdata[i];
-
-        if (!qm__old_nodes_accept(s->cib, id, name, s->values->pdata[i], error))
-            return false;
-        qm__draft_set_param(d, id, name, s->values->pdata[i]);
-    }
+    for (guint i = 0; i < s->values->len; i++)
+        qm__draft_set_param(d, id, s->result->names->pdata[i],
+                            s->values->pdata[i]);
     return true;
 }
 

@@ -17,8 +17,6 @@
 #define LASTS_S 900
 #define BRIEF_S 90
 
-#define CALM "quickmig-calm" /* an older release's default: all unmanaged */
-
 #define BEFORE_SHUTDOWN QM_HOLD_PREFIX "shutdown-"
 #define AFTER_PROBES    QM_HOLD_PREFIX "probe-"
 
@@ -255,8 +253,6 @@ qm__temporary_list(const qm_cib *cib)
 {
     GPtrArray *ids = g_ptr_array_new_with_free_func(g_free);
 
-    if (g_hash_table_contains(cib->ids, CALM))
-        g_ptr_array_add(ids, g_strdup(CALM));
     QM_EACH (c, cib->constraints)
         if (is_order(c, QM_HOLD_PREFIX) && is_managed(cib, c->first))
             g_ptr_array_add(ids, g_strdup(c->id));

@@ -83,16 +83,10 @@ parameters(const qm_vm_config *p)
     add_parameter(pairs, "vault", p->vault);
     add_parameter(pairs, "hypervisor", p->hypervisor);
     add_parameter(pairs, "allow_unfenced", p->unfenced ? "true" : NULL);
-    add_parameter(pairs, "reserve_disks", p->reserve ? "true" : NULL);
     add_parameter(pairs, "stop_action",
                   p->bound || p->teamed ? "shutdown" : NULL);
     add_parameters(pairs, p->chosen);
     add_parameters(pairs, p->more);
-    add_parameter(pairs, "protect_networks",
-                  p->checks.networks ? "true" : NULL);
-    add_parameter(pairs, "on_storage_loss",
-                  p->checks.storage ? "failover" : NULL);
-    add_parameter(pairs, "health_check", p->checks.health);
     g_ptr_array_add(pairs, NULL);
     return (GStrv) g_ptr_array_free(pairs, FALSE);
 }

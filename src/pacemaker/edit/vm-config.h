@@ -14,7 +14,7 @@
 #define QM_GUARD_SUFFIX                                                        \
     "-quickmig-protecting" /* ID of its is-managed=false                       \
                             */
-#define QM_STICKINESS 200  /* a rating is 0 to 100 */
+#define QM_STICKINESS 200
 #define QM_DAEMON_ID  "quickmigd"
 #define QM_CLONE_ID   QM_DAEMON_ID "-clone"
 
@@ -34,15 +34,6 @@ typedef struct {
     bool with, after; /* the colocation, or the order, is missing */
 } qm_storage_dep;
 
-/* The checks that a new resource gets although the agent's defaults have them
- * off. */
-typedef struct {
-    bool networks;      /* protect_networks=true */
-    bool storage;       /* on_storage_loss=failover */
-    const char *health; /* health_check; NULL: not set */
-    bool health_chosen; /* by the administrator */
-} qm_vm_checks;
-
 typedef struct {
     char *id; /* of the resource */
     char *vault;
@@ -56,17 +47,14 @@ typedef struct {
     bool bound;           /* its memory cannot be saved */
     bool teamed;          /* … or only by a live migration */
     bool unfenced;        /* allow_unfenced=true */
-    bool reserve;         /* reserve_disks=true */
     bool stickiness;      /* set resource-stickiness */
     bool daemon;          /* also create the clone of ocf:quickmig:Node */
-    bool daemon_made;     /* that clone was created before the VM */
     char *clone;          /* its id */
     char *properties; /* property set for load-threshold; NULL: already set */
     GStrv allowed;    /* opt-in cluster: nodes to allow it on; else NULL */
     GPtrArray *ties;  /* qm_storage_dep; may be NULL */
-    qm_vm_checks checks; /* unless @more sets them */
-    GStrv chosen;        /* like @more, which these override */
-    GStrv more;          /* further parameters: name, value, …; may be NULL */
+    GStrv chosen;     /* like @more, which these override */
+    GStrv more;       /* further parameters: name, value, …; may be NULL */
 } qm_vm_config;
 
 /* The caller frees all returned strings. */

@@ -102,6 +102,12 @@ qm__told_is_online(const qm_told *t, const char *name)
     return n != NULL && n->online && !n->idle;
 }
 
+bool
+qm__told_has_daemon(const qm_told *t, const char *name)
+{
+    return qm__told_get(t, name, QM_TOLD_FACTS, NULL) != NULL;
+}
+
 const char *
 qm__told_get(const qm_told *t, const char *name, const char *prefix,
              const char *rest)

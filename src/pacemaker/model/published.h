@@ -14,7 +14,6 @@
  *   quickmig-reason-RES     why not
  *   quickmig-machine-RES    the machine type that it runs as here
  *   quickmig-initiator      its iSCSI initiator's name
- *   quickmig-doctor         what its quickmigd has found on it (examine.c)
  *   quickmig-storage        how its VMs' disks are: storage-word.h
  *   quickmig-uplinks        carrier of its guest networks: rating/uplinks.h
  *   quickmig-definition-UUID  it has changed that VM: definition-sync.c
@@ -25,7 +24,7 @@
 #include "cib-model.h"
 
 #define QM_TOLD_FACTS      "quickmig-facts"
-#define QM_TOLD_DOCTOR     "quickmig-doctor"
+#define QM_TOLD_DOCTOR     "quickmig-doctor-now" /* private */
 #define QM_TOLD_INITIATOR  "quickmig-initiator"
 #define QM_TOLD_ELIGIBLE   "quickmig-eligible-"
 #define QM_TOLD_REASON     "quickmig-reason-"
@@ -42,6 +41,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_told, qm__told_free)
 const char *const *qm__told_nodes(const qm_told *told);
 /* And may VMs be started there?  Not in standby or maintenance. */
 bool qm__told_is_online(const qm_told *told, const char *node);
+/* Has its quickmigd published its facts? */
+bool qm__told_has_daemon(const qm_told *told, const char *node);
 /* The attribute "@prefix@name" (@name NULL: "@prefix"); NULL: not told. */
 const char *qm__told_get(const qm_told *told, const char *node,
                          const char *prefix, const char *name);

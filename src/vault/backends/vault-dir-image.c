@@ -329,19 +329,6 @@ qm__dir_image_trim(const qm_dir *dir, uint64_t image_id)
     remove_images(dir, image_id, "");
 }
 
-/* Releases up to 0.2.0 do not revalidate a name that they found missing. */
-void
-qm__dir_image_announce(const qm_dir *dir, uint64_t image_id)
-{
-    g_autofree char *name = file_name(image_id);
-    int fd = dir->nfs
-                 ? qm__dir_open_file(dir, name, O_WRONLY | O_CREAT | O_NOFOLLOW)
-                 : -1;
-
-    if (fd >= 0)
-        (void) qm__share_close(dir->io, fd); /* nothing was written */
-}
-
 /* Older images are stale as soon as a new one is begun. */
 static bool
 create_file(const qm_dir *dir, image_file *f, GError **error)

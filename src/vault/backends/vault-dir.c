@@ -294,7 +294,7 @@ inode_of(dir_backend *b, int fd, const char *name)
                : 0;
 }
 
-/* Opens those that are not open yet, or that an older release has replaced.  A
+/* Opens those that are not open yet, or that have been replaced.  A
  * file that cannot be opened is reported when it is used.
  *
  * The locks are shared, so they never wait.  None outlives the vault's lock: it
@@ -412,13 +412,6 @@ dir_trim(qm_backend *base, uint64_t image_id)
     qm__share_set_deadline(b->dir.io, b->deadline);
 }
 
-static void
-dir_announce(qm_backend *base, uint64_t image_id)
-{
-    if (dir_acquired(base))
-        qm__dir_image_announce(&((dir_backend *) base)->dir, image_id);
-}
-
 static bool
 dir_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
           GError **error)
@@ -478,7 +471,6 @@ const qm_backend_ops qm__vault_dir_ops = {
     .yield = dir_yield,
     .holder = dir_holder,
     .image = dir_image,
-    .announce = dir_announce,
     .trim = dir_trim,
     .room = dir_room,
     .set_deadline = dir_set_deadline,

@@ -38,8 +38,7 @@ bool qm__dir_image_open(const qm_dir *dir, uint64_t image_id, bool for_writing,
                         qm_store **ret, GError **error);
 /* Does not wait for pending requests; their callbacks are never called. */
 void qm__dir_image_close(qm_store *store);
-/* Both ignore errors. */
-void qm__dir_image_announce(const qm_dir *dir, uint64_t image_id);
+/* Ignores errors. */
 void qm__dir_image_trim(const qm_dir *dir, uint64_t image_id);
 
 #endif

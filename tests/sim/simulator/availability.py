@@ -36,7 +36,6 @@ class Availability:
         self.world, self.kernel, self.cib = world, world.kernel, world.cib
         self.active = False
         self.mixed = False              # an older release keeps no time limits
-        self.have_defaults = set()      # VMs from quickmig protect
         self.commands = []              # their arguments, while they run
         self.all_succeeded = True
 
@@ -94,9 +93,9 @@ class Availability:
         return self.cib.root.xpath("//primitive[@id=$id]", id=vm)
 
     def fails_over(self, vm):
-        return vm in self.have_defaults or self.cib.root.xpath(
+        return not self.cib.root.xpath(
             "//primitive[@id=$id]//nvpair[@name='on_storage_loss' and "
-            "@value='failover']", id=vm)
+            "@value!='failover']", id=vm)
 
     def is_wanted(self, vm):
         return self.is_protected(vm) and not self.cib.root.xpath(
@@ -212,8 +211,6 @@ class Availability:
     @contextlib.contextmanager
     def command(self, argv, job):
         verb, subject = (*argv, "", "")[1:3]
-        if verb == "protect":
-            self.have_defaults.add(subject)
         self.commands.append(argv)
         yield
         self.commands.remove(argv)

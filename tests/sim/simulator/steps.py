@@ -286,7 +286,6 @@ class Steps:
     def do_subscribe(self):
         yield from self.command("n1", "quickmig", "notify", "add", "mailto:a")
         self.world.inbox.subscribed = self.code == 0
-        self.code = 0                   # older releases lack the command
 
     def do_mail(self, count, seconds=0):
         unread = self.world.inbox.unread

@@ -88,8 +88,8 @@ typedef struct {
     char reason[256];  /* fenced: why; else the last trouble */
     char protocol[16]; /* of the guest: "nbd", "vhost-user"; "": none */
     bool vhost;        /* it can serve a guest's own queues */
-    unsigned limit_s;  /* its reconnect limit; 0: an older gate */
-    unsigned paths;    /* to the target; 0: not known (an older gate) */
+    unsigned limit_s;  /* its reconnect limit */
+    unsigned paths;    /* to the target */
     unsigned broken;   /* of these */
     char path[80];     /* address:port that is used; "" none */
     char lame[256];    /* those that are broken, with commas */
@@ -129,23 +129,20 @@ qm__gate_acquire(const uint8_t *uuid, const char *disk, uint64_t generation,
                  bool hold, int64_t deadline, GError **error);
 bool qm__gate_open(const uint8_t *uuid, const char *disk, int64_t deadline,
                    GError **error);
-/* INVALID: the gate is of an older version. */
 bool qm__gate_set_limit(const uint8_t *uuid, const char *disk, unsigned seconds,
                         int64_t deadline, GError **error);
 /* Finish what is in flight, flush, accept no more writes. */
 bool qm__gate_drain(const uint8_t *uuid, const char *disk, int64_t deadline,
                     GError **error);
 /* @ret_key: as long as the LUN is held with it, nothing was written to it.
- * BUSY: it is being written.  INVALID: the gate is of an older version. */
+ * BUSY: it is being written. */
 bool qm__gate_seal(const uint8_t *uuid, const char *disk, int64_t deadline,
                    uint64_t *ret_key, GError **error);
-/* INVALID: the gate is of an older version. */
 bool
 qm__gate_recent_writes(const uint8_t *uuid, const char *disk, int64_t deadline,
                        qm_recent_writes *ret, GError **error);
 /* How large is the LUN now?  @renew: QEMU is disconnected, and learns it when
- * it connects again.  MISMATCH: it has shrunk.  INVALID: the gate is of an
- * older version. */
+ * it connects again.  MISMATCH: it has shrunk. */
 bool qm__gate_resize(const uint8_t *uuid, const char *disk, bool renew,
                      int64_t deadline, uint64_t *ret_size, GError **error);
 /* End it; kills it when it does not answer.  No gate: success.  BUSY: a guest

@@ -5,10 +5,6 @@
  * reservation is the kernel's: it is taken before the guest runs, and holds
  * without us.  The invariant: this host registers only while its guest stands
  * still, so that a stale one never writes in between.
- *
- * A node that does not know reserve_disks starts the VM without a look at
- * reservations, and another node's would refuse its writes: so it is set only
- * when all nodes know it, and a start without it gives free what is left.
  */
 #include "config.h"
 #include <string.h>

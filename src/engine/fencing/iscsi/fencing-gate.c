@@ -64,15 +64,14 @@ gate_limit(const qm_engine *e)
 }
 
 /* Pacemaker runs a monitor after each change of parameters; a stop may have old
- * ones.  A gate of release 0.4 or older reports no limit, and takes none. */
+ * ones. */
 void
 qm__gate_follow_params(qm_engine *e, const uint8_t *uuid, const char *disk,
                        const qm_gate_status *status)
 {
     g_autoptr(GError) why = NULL;
 
-    if (qm__same(e->action, "monitor") && status->limit_s != 0 &&
-        status->limit_s != gate_limit(e) &&
+    if (qm__same(e->action, "monitor") && status->limit_s != gate_limit(e) &&
         !qm__gate_set_limit(uuid, disk, gate_limit(e),
                             qm__engine_call(e, e->t.end), &why))
         qm__engine_report(e, "gate", "%s; the next monitor tries again",

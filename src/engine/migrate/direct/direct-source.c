@@ -473,7 +473,6 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     return ok;
 }
 
-/* An older release does not know the offer's flag, and waits for an image. */
 static bool
 target_accepts(qm_engine *e, GError **error)
 {
@@ -484,9 +483,8 @@ target_accepts(qm_engine *e, GError **error)
         return true;
     return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s",
                     target == NULL ? "its quickmigd does not answer"
-                    : qm__job_steps_aside(target)
-                        ? target->text
-                        : "its quickmig is too old for that");
+                    : qm__job_steps_aside(target) ? target->text
+                                                  : "it is not ready");
 }
 
 static bool

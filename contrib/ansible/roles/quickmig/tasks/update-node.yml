@@ -7,25 +7,6 @@
     fail_msg: Run this playbook on a machine outside the cluster.
     quiet: true
 
-# Releases before 0.3.0 created them.  They can stall Pacemaker.
-- name: Delete the orders that start VMs after quickmigd
-  vars:
-    quickmig_orders: //rsc_order[starts-with(@id, "quickmigd-before-")]
-  when: quickmig_node.running
-  block:
-    - name: Look for start orders
-      ansible.builtin.command:
-        argv: [cibadmin, --query, --xpath, "{{ quickmig_orders }}"]
-      register: quickmig_start_orders
-      changed_when: false
-      failed_when: quickmig_start_orders.rc not in [0, 105]  # 105: none
-
-    - name: Delete the start orders
-      ansible.builtin.command:
-        argv: [cibadmin, --delete-all, --force, --xpath, "{{ quickmig_orders }}"]
-      changed_when: true
-      when: quickmig_start_orders.rc == 0
-
 # An unfinished update causes findings of its own, such as the standby.
 - name: Check the cluster
   ansible.builtin.import_tasks: doctor.yml
