@@ -72,6 +72,47 @@ qm__migration_address(const char *pattern, const char *node)
     return host != NULL ? g_strconcat("tcp://", host, NULL) : NULL;
 }
 
+qm_wire
+qm__uri_wire(const char *uri)
+{
+    g_autoptr(GUri) parsed = g_uri_parse(uri, G_URI_FLAGS_NONE, NULL);
+    const char *transport =
+        parsed != NULL ? strchr(g_uri_get_scheme(parsed), '+') : NULL;
+
+    if (transport == NULL || g_uri_get_host(parsed) == NULL)
+        return QM_WIRE_TLS;
+    if (strcmp(transport, "+ssh") == 0 ||
+        g_str_has_prefix(transport, "+libssh"))
+        return QM_WIRE_SSH;
+    return strcmp(transport, "+tcp") == 0 ? QM_WIRE_CLEAR : QM_WIRE_TLS;
+}
+
+/* Another user's sshd cannot reach the socket of the destination's QEMU. */
+static bool
+logs_in_as_root(const char *uri)
+{
+    g_autoptr(GUri) parsed = g_uri_parse(uri, G_URI_FLAGS_NONE, NULL);
+    const char *user = g_uri_get_userinfo(parsed);
+
+    return user == NULL || strcmp(user, "root") == 0;
+}
+
+qm_wire
+qm__migration_wire(const qm_params *params)
+{
+    g_autofree char *uri = expand(params->migration_uri, "node");
+    bool secret = params->image_secret != NULL;
+    qm_wire wire = qm__uri_wire(uri);
+
+    if (params->migration_tls == QM_TLS_OFF && !secret)
+        return QM_WIRE_CLEAR;
+    if (params->migration_tls == QM_TLS_ON ||
+        (wire == QM_WIRE_CLEAR && secret) ||
+        (wire == QM_WIRE_SSH && !logs_in_as_root(uri)))
+        return QM_WIRE_TLS;
+    return wire;
+}
+
 bool
 qm__migration_uri_is_encrypted(const char *pattern)
 {

@@ -220,10 +220,10 @@ static const qm_parameter parameters[] = {
          "Enables direct migration, which sends the memory from QEMU to QEMU "
          "instead of through the vault. The value is the libvirt URI by which "
          "root reaches another node, with %n for that node's name: "
-         "qemu+ssh://%n/system or qemu+tls://%n/system. The memory itself goes "
-         "to a TCP port from 49152 to 49215, unencrypted unless migration_tls "
-         "or image_secret is set. If the destination fails in the moment of "
-         "the switchover, the VM is cold-booted.",
+         "qemu+ssh://%n/system or qemu+tls://%n/system. The memory is "
+         "encrypted, unless the URI says qemu+tcp; see migration_tls. If the "
+         "destination fails in the moment of the switchover, the VM is "
+         "cold-booted.",
      TEXT(migration_uri)},
     {.name = "migration_address",
      .reloadable = true,
@@ -232,20 +232,24 @@ static const qm_parameter parameters[] = {
      .shortdesc = "host name of the other nodes on the migration network",
      .longdesc = "The host name to which a direct migration sends the memory, "
                  "with %n for the destination node's name, for example "
-                 "%n-migration. By default libvirt uses migration_host in the "
+                 "%n-migration. By default, an SSH tunnel uses the host of "
+                 "migration_uri. Otherwise libvirt uses migration_host in the "
                  "destination's qemu.conf, or else its host name.",
      TEXT(migration_address)},
     {.name = "migration_tls",
-     .default_value = "false",
-     .choices = "false true",
+     .default_value = "auto",
+     .choices = "auto false true",
      .reloadable = true,
      .safest = "true",
      .shortdesc = "encrypt direct migrations",
      .longdesc =
-         "true: QEMU encrypts the memory with TLS during a direct migration, "
-         "using the certificates that qemu.conf names (by default in "
-         "/etc/pki/qemu). A VM with image_secret is always encrypted.",
-     FLAG(migration_tls)},
+         "auto: with qemu+ssh, the memory goes through an SSH tunnel; with "
+         "qemu+tcp, it is unencrypted; otherwise as true. true: QEMU encrypts "
+         "it with TLS, using the certificates that qemu.conf names (by "
+         "default in /etc/pki/qemu). false: it is unencrypted. Without a "
+         "tunnel it goes to a TCP port from 49152 to 49215. A VM with "
+         "image_secret is always encrypted.",
+     ENUM(migration_tls, QM_TLS_AUTO, QM_TLS_OFF, QM_TLS_ON)},
     {.name = "migration_channels",
      .default_value = "0",
      .min = 0,

@@ -49,8 +49,9 @@ qm__parameter_choice(const qm_parameter *p, const char *value)
 {
     bool flag;
 
-    if (value != NULL && strcmp(p->choices, "false true") == 0)
-        return qm__parse_bool(value, &flag) ? flag : -1;
+    if (value != NULL && g_str_has_suffix(p->choices, "false true") &&
+        qm__parse_bool(value, &flag))
+        value = flag ? "true" : "false";
     return value != NULL ? qm__parse_choice(value, p->choices) : -1;
 }
 

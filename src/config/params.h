@@ -31,6 +31,7 @@ typedef enum {
     QM_ON_LOSS_FAILOVER,
     QM_ON_LOSS_WAIT
 } qm_on_loss;
+typedef enum { QM_TLS_AUTO, QM_TLS_OFF, QM_TLS_ON } qm_tls;
 
 /* The values in effect.  Strings belong to the qm_config. */
 typedef struct {
@@ -56,7 +57,7 @@ typedef struct {
     bool stays_off;                /* on_guest_shutdown=stop */
     const char *migration_uri;     /* NULL: no direct migration */
     const char *migration_address; /* NULL: libvirt chooses */
-    bool migration_tls;
+    qm_tls migration_tls;
     unsigned migration_channels; /* 0: one */
     unsigned migration_speed;    /* MiB/s; 0: no limit */
     const char *image_secret;    /* UUID of a libvirt secret; NULL: none */

@@ -19,9 +19,9 @@
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "virt/live.h"
+#include "virt/ssh-tunnel.h"
 #include "virt/virt-migrate.h"
 #include "send.h"
-#include "ssh.h"
 #include "volume.h"
 
 #define LOOK      (200 * QM_MS)
@@ -39,7 +39,7 @@ typedef struct {
     send_job *job;
     virDomainPtr domain;  /* here */
     char *live, *defined; /* its XML there */
-    send_tunnel *tunnel;  /* NULL: it goes to a port there */
+    qm_tunnel *tunnel;    /* NULL: it goes to a port there */
     qm_migrate_options options;
     qm_virt_migration *call;
     qm_migrate_state state; /* of the call, as seen last */
@@ -232,8 +232,8 @@ begin(migration *m, GError **error)
     m->options = (qm_migrate_options){
         .xml = m->live,
         .persistent_xml = m->defined,
-        .uri = m->tunnel != NULL ? send_tunnel_memory(m->tunnel) : job->address,
-        .disks_uri = m->tunnel != NULL ? send_tunnel_disks(m->tunnel) : NULL,
+        .uri = m->tunnel != NULL ? qm__tunnel_memory(m->tunnel) : job->address,
+        .disks_uri = m->tunnel != NULL ? qm__tunnel_disks(m->tunnel) : NULL,
         .copy_disks = true,
         .live = true,
         .tls = job->tls,
@@ -297,7 +297,7 @@ clear(migration *m)
     qm__live_free(m->steer);
     g_clear_error(&m->given_up);
     qm__virt_migration_free(m->call);
-    g_clear_pointer(&m->tunnel, send_tunnel_close);
+    g_clear_pointer(&m->tunnel, qm__tunnel_free);
     g_free(m->live);
     g_free(m->defined);
 }
@@ -310,11 +310,16 @@ open_way(migration *m, GError **error)
 {
     send_job *job = m->job;
 
-    job->no_way = job->ssh && !send_tunnel_open(job, &m->tunnel, error);
+    job->no_way =
+        job->ssh &&
+        (!qm__tunnel_new(job->here->conn, job->there->conn, job->note->uuid,
+                         job->note->name, &m->tunnel, error) ||
+         !qm__tunnel_start(m->tunnel, job->there->uri, NULL, error));
     if (job->no_way || !prepare(job, error) ||
         !send_flush(job, m->domain, error))
         return false;
-    job->no_way = job->ssh && !send_tunnel_wait(m->tunnel, error);
+    job->no_way =
+        job->ssh && !qm__tunnel_wait(m->tunnel, qm__deadline_in(CALL), error);
     return !job->no_way;
 }
 

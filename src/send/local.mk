@@ -35,8 +35,6 @@ src_ops_libqmops_la_SOURCES += \
 	src/send/settle.c \
 	src/send/source-file.c \
 	src/send/source-file.h \
-	src/send/ssh.c \
-	src/send/ssh.h \
 	src/send/target-host.c \
 	src/send/target-host.h \
 	src/send/tell.c \

@@ -9,8 +9,8 @@
 #include "base/plain.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
+#include "virt/ssh-tunnel.h"
 #include "send.h"
-#include "ssh.h"
 
 #define LOOK    (60 * QM_S)
 #define PROTECT (3600 * QM_S) /* its guest is saved and loaded */
@@ -38,7 +38,7 @@ run(const send_job *job, const char *command, int64_t deadline, int *ret_code,
     char **ret_out, char **ret_text, GError **error)
 {
     static const char *const options[] = {"-oBatchMode=yes", NULL};
-    g_auto(GStrv) argv = send_ssh(job->there->uri, options, command);
+    g_auto(GStrv) argv = qm__ssh_command(job->there->uri, options, command);
 
     return qm__spawn((const char *const *) argv, deadline, ret_code, ret_out,
                      ret_text, error);
@@ -51,7 +51,7 @@ send_check_protect(const send_job *job, GError **error)
     g_autofree char *text = NULL;
     int code;
 
-    if (!send_is_ssh(job->there->uri))
+    if (qm__uri_wire(job->there->uri) != QM_WIRE_SSH)
         return qm__refuse(
             error,
             "--protect runs a command on %s, which needs SSH (qemu+ssh://...). "

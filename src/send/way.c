@@ -3,17 +3,17 @@
 /*
  * Which way a running VM takes.  libvirt's own migration sends memory and disks
  * as they are, to ports of the other host: so it goes through SSH if the
- * connection does, and else as that does, encrypted or not.
+ * connection does, and else through TLS, unless the URI says qemu+tcp.
  */
 #include "config.h"
 #include <string.h>
 #include <gio/gio.h>
 #include "base/timeouts.h"
 #include "virt/handles.h"
+#include "virt/ssh-tunnel.h"
 #include "virt/virt-migrate.h"
 #include "virt/vm.h"
 #include "send.h"
-#include "ssh.h"
 
 #define CALL (30 * QM_S)
 #define PORT 49152 /* the first of those that libvirt takes */
@@ -47,19 +47,15 @@ is_reached(const char *host)
            g_error_matches(why, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED);
 }
 
-/* ssh's sockets have the label of its process, to which no guest may connect.
- */
 static char *
 selinux_obstacle(const send_job *job)
 {
     g_autoptr(virDomain) domain =
-        send_is_ssh(job->there->uri)
+        qm__uri_wire(job->there->uri) == QM_WIRE_SSH
             ? virDomainLookupByUUID(job->here->conn, job->note->uuid)
             : NULL;
-    virSecurityLabel label = {0};
 
-    if (domain == NULL || virDomainGetSecurityLabel(domain, &label) != 0 ||
-        label.enforcing != 1 || strstr(label.label, ":svirt_") == NULL)
+    if (domain == NULL || !qm__tunnel_is_denied(domain))
         return NULL;
     return g_strdup(
         "SELinux keeps its QEMU from an SSH tunnel: use a qemu+tls URI");
@@ -88,7 +84,8 @@ look_for_direct(send_job *job)
     const char *scheme = uri != NULL ? g_uri_get_scheme(uri) : "";
     const char *transport = strchr(scheme, '+');
 
-    job->ssh = send_is_ssh(job->there->uri);
+    job->ssh = qm__uri_wire(job->there->uri) == QM_WIRE_SSH;
+    job->tls = qm__uri_wire(job->there->uri) == QM_WIRE_TLS;
     if (job->ssh)
         return job->request->from == NULL
                    ? NULL
@@ -100,7 +97,6 @@ look_for_direct(send_job *job)
     if (transport != NULL && strcmp(transport, "+tcp") != 0 &&
         strcmp(transport, "+tls") != 0)
         return g_strdup_printf("it does not support %s URIs", scheme);
-    job->tls = transport == NULL || strcmp(transport, "+tls") == 0;
     if (job->request->from != NULL)
         return NULL;
     if (!is_reached(g_uri_get_host(uri)))

@@ -37,6 +37,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/qemu-log.h \
 	src/virt/remote-disks.c \
 	src/virt/remote-disks.h \
+	src/virt/ssh-tunnel.c \
+	src/virt/ssh-tunnel.h \
 	src/virt/stall.c \
 	src/virt/stall.h \
 	src/virt/state-file.c \

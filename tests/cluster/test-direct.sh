@@ -358,8 +358,8 @@ _define_secret() { # NODE UUID
 migrate_overheard() { # VM
     local pid
     choose_nodes "$1"
-    on "$TO" python3 "$QM_SRC/tests/cluster/overhear.py" br0 'Linux version ' \
-        "$QM_LAB_DIR/listening" >"$QM_LAB_DIR/overheard" &
+    on "$TO" python3 "$QM_SRC/tests/cluster/overhear.py" "${OVERHEAR_ON:-br0}" \
+        'Linux version ' "$QM_LAB_DIR/listening" >"$QM_LAB_DIR/overheard" &
     pid=$!
     lab_wait_until 20 test -e "$QM_LAB_DIR/listening" || die "nobody listens"
     move "$1" direct
@@ -369,24 +369,74 @@ migrate_overheard() { # VM
     ((OVERHEARD_BYTES > 10000000)) || die "only $OVERHEARD_BYTES bytes were seen"
 }
 
-step_encrypted() {
-    local node uuid=5ec2e700-0000-4000-8000-000000000001
-    say "a VM with image_secret never travels unencrypted"
+expect_secret() { # VM
+    migrate_overheard "$1"
+    ((OVERHEARD_HITS == 0)) || die "its memory was readable on the network"
+}
+
+_no_tunnel() { # NODE
+    is_false on "$1" pgrep -f 'ssh .*tunnelmigrate' &&
+        [[ -z $(on "$1" find /run/libvirt -name 'quickmig-*') ]] &&
+        [[ $(on "$1" virsh pool-list --all --name) != *quickmig* ]]
+}
+
+step_secret() {
+    local node
+    say "the memory is readable on the network only with migration_tls=false"
+    expect_secret vm1
+    for node in $NODES; do
+        lab_wait_until 20 _no_tunnel "$node" || die "a tunnel is left on $node"
+    done
+    set_parameter vm1 migration_tls false
     migrate_overheard vm1
     ((OVERHEARD_HITS > 0)) || die "this test cannot see plain memory"
+    set_parameter vm1 migration_tls
+}
+
+step_address() {
+    local node
+    say "the tunnel uses migration_address"
+    for node in $NODES; do
+        # shellcheck disable=SC2016 # for the node's shell
+        on "$node" sh -c 'for n in 1 2 3; do echo 10.78.0.$n n$n-m; done >>/etc/hosts'
+    done
+    set_parameter vm1 migration_address '%n-m'
+    OVERHEAR_ON=eth1 expect_secret vm1
+    doctor_omits 'direct migration'
+    set_parameter vm1 migration_address
+}
+
+step_no_tunnel() {
+    local keys=$QM_LAB_DIR/key.pub
+    say "without a tunnel mode=auto uses the vault, and mode=direct refuses"
+    sed -i 's/^/restrict /' "$keys"
+    refused vm1 'sshd must allow root to forward sockets' --mode direct
+    move vm1 vault
+    grep 'does not forward sockets' <(on n1 quickmig doctor) || die "doctor is silent"
+    sed -i 's/^restrict //' "$keys"
+}
+
+step_encrypted() {
+    local node uuid=5ec2e700-0000-4000-8000-000000000001
+    say "QEMU's TLS needs certificates, and is the default for qemu+tls"
+    set_parameter vm1 migration_tls true
+    refused vm1 /etc/pki/qemu --mode direct
+    move vm1 vault
+    set_parameter vm1 migration_tls
+    tls_up
+    set_parameter vm1 migration_uri 'qemu+tls://%n/system'
+    expect_secret vm1
+    say "a VM with image_secret never travels unencrypted"
     head -c 32 /dev/urandom | base64 -w 0 >"$QM_LAB_DIR/secret"
     for node in $NODES; do _define_secret "$node" $uuid; done
     set_parameter vm1 image_secret $uuid
-    refused vm1 /etc/pki/qemu --mode direct
-    move vm1 vault
-    tls_up
     set_parameter vm1 migration_uri 'qemu+tcp://%n/system'
     refused vm1 'must use TLS or SSH' --mode direct
-    set_parameter vm1 migration_uri 'qemu+tls://%n/system'
-    migrate_overheard vm1
-    ((OVERHEARD_HITS == 0)) || die "its memory was readable on the network"
-    set_parameter vm1 image_secret
     set_parameter vm1 migration_uri "$MIGRATION_URI"
+    set_parameter vm1 migration_tls false
+    expect_secret vm1
+    set_parameter vm1 migration_tls
+    set_parameter vm1 image_secret
 }
 
 doctor_omits() { # TEXT
@@ -405,8 +455,8 @@ step_doctor() {
 }
 
 STEPS=("$@")
-[[ $# -gt 0 ]] || STEPS=(move cancel)
-more=(fallback no_network parallel paused doctor
+[[ $# -gt 0 ]] || STEPS=(move secret cancel)
+more=(fallback no_network address no_tunnel parallel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
     source_fails qemu_fails encrypted)
 [[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")

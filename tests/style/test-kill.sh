@@ -23,6 +23,6 @@ src/engine/job-record.c
 src/node/runner.c
 src/send/cancel-send.c
 src/send/import.c
-src/send/ssh.c
 src/send/virt-host.c
+src/virt/ssh-tunnel.c
 LIST

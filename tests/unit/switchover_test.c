@@ -127,6 +127,37 @@ test_uris(void **state)
     assert_false(qm__migration_uri_is_encrypted("qemu+tcp://%n/system"));
 }
 
+static void
+memory_is_clear_only_on_request(void **state)
+{
+    static const struct {
+        const char *uri, *secret;
+        qm_tls tls;
+        qm_wire wire;
+    } cases[] = {
+        {"qemu+ssh://%n/system", NULL, QM_TLS_AUTO, QM_WIRE_SSH},
+        {"qemu+libssh://root@%n/system", NULL, QM_TLS_AUTO, QM_WIRE_SSH},
+        {"qemu+ssh://virt@%n/system", NULL, QM_TLS_AUTO, QM_WIRE_TLS},
+        {"qemu+ssh://%n/system", NULL, QM_TLS_ON, QM_WIRE_TLS},
+        {"qemu+ssh://%n/system", NULL, QM_TLS_OFF, QM_WIRE_CLEAR},
+        {"qemu+ssh://%n/system", "s", QM_TLS_OFF, QM_WIRE_SSH},
+        {"qemu+tls://%n/system", NULL, QM_TLS_AUTO, QM_WIRE_TLS},
+        {"qemu://%n/system", NULL, QM_TLS_AUTO, QM_WIRE_TLS},
+        {"qemu+ext://%n/system?command=x", NULL, QM_TLS_AUTO, QM_WIRE_TLS},
+        {"qemu+tcp://%n/system", NULL, QM_TLS_AUTO, QM_WIRE_CLEAR},
+        {"qemu+tcp://%n/system", NULL, QM_TLS_ON, QM_WIRE_TLS},
+        {"qemu+tcp://%n/system", "s", QM_TLS_AUTO, QM_WIRE_TLS},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        const qm_params params = {.migration_uri = cases[i].uri,
+                                  .migration_tls = cases[i].tls,
+                                  .image_secret = cases[i].secret};
+
+        assert_int_equal(qm__migration_wire(&params), cases[i].wire);
+    }
+}
+
 static bool
 is_confirmed(const char *phase, uint8_t uuid_start)
 {
@@ -160,6 +191,7 @@ main(void)
         cmocka_unit_test(test_a_boot_voids_the_claim),
         cmocka_unit_test(test_uris),
         cmocka_unit_test(test_only_success_confirms),
+        cmocka_unit_test(memory_is_clear_only_on_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,13 +5,13 @@
  * VMs with the same parameters share one test, and all tests run at once.
  */
 #include "config.h"
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <gio/gio.h>
 #include "base/bounded.h"
-#include "doctor/doctor.h"
-#include "virt/virt-remote.h"
+#include "doctor/doctor-selinux.h"
+#include "virt/handles.h"
+#include "virt/ssh-tunnel.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"
 
@@ -25,7 +25,9 @@
 
 typedef struct {
     char *node, *uri;
-    char *address; /* "tcp://HOST"; NULL: libvirt chooses */
+    char *address;  /* "tcp://HOST"; NULL: libvirt chooses */
+    char *local;    /* this node's libvirt; NULL: there is no tunnel */
+    gint connected; /* atomic: to the other node's libvirt */
 } route;
 
 /* --- testing ------------------------------------------------------------- */
@@ -38,6 +40,7 @@ clear_route(void *data)
     g_free(r->node);
     g_free(r->uri);
     g_free(r->address);
+    g_free(r->local);
 }
 
 /* Nothing listens there between migrations, so a refusal is the good answer. */
@@ -74,21 +77,21 @@ qemu_conf_sets(const char *pattern)
 static bool
 try_route(void *data, GError **error)
 {
-    const route *r = data;
-    g_autofree char *address = g_strdup(r->address);
-    virConnectPtr conn;
-    char *host;
+    route *r = data;
+    int64_t deadline = qm__deadline_in(AT_MOST - PORT_WAIT * QM_S);
+    g_autofree char *address = g_strdup(r->address), *host = NULL;
+    g_autoptr(virConnect) here = NULL, there = NULL;
 
-    if (!qm__virt_connect(r->uri, false,
-                          qm__deadline_in(AT_MOST - PORT_WAIT * QM_S), &conn,
-                          error))
+    if (!qm__virt_connect(r->uri, false, deadline, &there, error))
         return false;
-    host = virConnectGetHostname(conn);
-    (void) virConnectClose(conn);
+    g_atomic_int_set(&r->connected, 1);
+    if (r->local != NULL)
+        return qm__virt_connect(r->local, false, deadline, &here, error) &&
+               qm__tunnel_test(here, there, r->uri, address, deadline, error);
+    host = virConnectGetHostname(there);
     if (address == NULL && host != NULL &&
         !qemu_conf_sets("^\\s*migration_host\\s*="))
         address = g_strconcat("tcp://", host, NULL);
-    free(host);
     return address == NULL || qemu_conf_sets("^\\s*migration_port_m") ||
            try_port(address, error);
 }
@@ -102,6 +105,32 @@ test_route(void *data)
                        qm__deadline_in(AT_MOST), &error);
     g_atomic_rc_box_release_full(data, clear_route);
     return error;
+}
+
+/* SELinux keeps QEMU from a tunnel, so the agent uses TLS instead. */
+static qm_wire
+wire_of(const qm_resource *r)
+{
+    qm_wire wire = qm__migration_wire(r->params);
+    cli_selinux *enforcing = cli_selinux_of_host();
+
+    if (enforcing != NULL && wire == QM_WIRE_SSH)
+        wire = QM_WIRE_TLS;
+    g_clear_pointer(&enforcing, cli_selinux_free);
+    return wire;
+}
+
+/* The caller frees. */
+static char *
+fix_for(route *to)
+{
+    g_autofree char *quoted = g_shell_quote(to->uri);
+
+    if (to->local != NULL && g_atomic_int_get(&to->connected))
+        return g_strdup_printf("sshd -T | grep -i forwarding   # on %s: %s",
+                               to->node, QM_TUNNEL_NEEDS);
+    return g_strdup_printf(
+        "virsh -c %s hostname   # must work without a password", quoted);
 }
 
 static void
@@ -120,7 +149,9 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
         *to = (route){
             g_strdup(n->name),
             qm__migration_uri(r->params->migration_uri, n->name),
-            qm__migration_address(r->params->migration_address, n->name)};
+            qm__migration_address(r->params->migration_address, n->name),
+            wire_of(r) == QM_WIRE_SSH ? g_strdup(r->params->hypervisor) : NULL,
+            0};
         g_ptr_array_add(routes, to);
         g_ptr_array_add(threads, g_thread_new("route", test_route,
                                               g_atomic_rc_box_acquire(to)));
@@ -128,16 +159,12 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
     for (guint i = 0; i < routes->len; i++) {
         g_autoptr(GError) why = g_thread_join(threads->pdata[i]);
         route *to = routes->pdata[i];
-        g_autofree char *quoted = g_shell_quote(to->uri);
 
         if (why != NULL)
-            cli_find(
-                &x, CLI_ERROR, to->node,
-                g_strdup_printf("direct migration to %s fails: %s", to->node,
-                                why->message),
-                g_strdup_printf(
-                    "virsh -c %s hostname   # must work without a password",
-                    quoted));
+            cli_find(&x, CLI_ERROR, to->node,
+                     g_strdup_printf("direct migration to %s fails: %s",
+                                     to->node, why->message),
+                     fix_for(to));
         g_atomic_rc_box_release_full(to, clear_route);
     }
 }
@@ -146,14 +173,12 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
 static const char *
 check_parameters(const qm_resource *r)
 {
-    bool tls = r->params->image_secret != NULL || r->params->migration_tls;
-
     if (r->params->migration_uri == NULL)
         return "mode=direct needs migration_uri";
     if (r->params->image_secret != NULL &&
         !qm__migration_uri_is_encrypted(r->params->migration_uri))
         return "with image_secret, migration_uri must use TLS or SSH";
-    if (tls &&
+    if (wire_of(r) == QM_WIRE_TLS &&
         !qemu_conf_sets("^\\s*(default|migrate)_tls_x509_cert_dir\\s*=") &&
         access(PKI "/ca-cert.pem", F_OK) != 0)
         return "it needs TLS, and this node has no certificates in " PKI;
@@ -164,8 +189,9 @@ check_parameters(const qm_resource *r)
 static const GPtrArray *
 test_once(cli_patient *p, const qm_resource *r, GHashTable *tested)
 {
-    g_autofree char *key = g_strjoin(" ", r->params->migration_uri,
-                                     r->params->migration_address, NULL);
+    g_autofree char *key =
+        g_strjoin(" ", wire_of(r) == QM_WIRE_SSH ? "tunnel" : "port",
+                  r->params->migration_uri, r->params->migration_address, NULL);
     GPtrArray *problems = g_hash_table_lookup(tested, key);
 
     if (problems == NULL) {

@@ -99,13 +99,14 @@ translate(const virtual_domain *vd, qm_migration_params *ret, GError **error)
     g_autofree char *host = g_strconcat("%n", suffix, NULL);
     g_autofree char *uri = qemu_uri(vd);
 
-    if (has_option(vd, "--tunnelled"))
-        return unsupported("direct migration is never tunnelled", error);
     if (suffix != NULL && has_qualified_node(vd->cib))
         return unsupported("%n cannot put migration_network_suffix into a "
                            "node's fully qualified name",
                            error);
     ret->uri = libvirt_uri(vd, host);
+    if (has_option(vd, "--tunnelled") &&
+        !qm__migration_uri_is_encrypted(ret->uri))
+        return unsupported("only SSH can tunnel a direct migration", error);
     ret->tls = has_option(vd, "--tls");
     if (uri != NULL)
         ret->address =

@@ -19,6 +19,7 @@
 #include "domain/edit/tpm.h"
 #include "engine/give-way.h"
 #include "virt/qemu-log.h"
+#include "virt/ssh-tunnel.h"
 #include "engine/access/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "switchover.h"
@@ -36,9 +37,22 @@
 #define STALLED         (30 * QM_S)   /* no memory has gone out for so long */
 #define SILENT          (15 * QM_S)   /* no word from the destination */
 #define CALL_ENDS       (5 * QM_S)    /* after the commit */
+#define BEGUN           (1 << 20) /* bytes; less may still be in local buffers */
 /* A few more short passes cost less than sending their pages during the pause.
  */
 #define FIRST_PAUSE_MS 3
+
+static const struct {
+    const char *label;  /* for the log */
+    const char *advice; /* if no memory arrives */
+} wires[] = {
+    [QM_WIRE_CLEAR] = {", unencrypted", "ports 49152 to 49215 must be open"},
+    [QM_WIRE_TLS] = {", with TLS",
+                     "QEMU's TLS needs certificates in /etc/pki/qemu and ports "
+                     "49152 to 49215 on both nodes; qemu+ssh needs neither, as "
+                     "root and without SELinux"},
+    [QM_WIRE_SSH] = {", through SSH", QM_TUNNEL_NEEDS},
+};
 
 struct qm_link {
     uint8_t uuid[QM_UUID_LEN];
@@ -47,6 +61,8 @@ struct qm_link {
     char *xml;         /* of the running domain */
     uint64_t resident; /* bytes of its memory; only with TLS */
     bool watched;      /* the close callback is registered */
+    qm_wire wire;
+    qm_tunnel *tunnel; /* with QM_WIRE_SSH */
     qm_migrate_options options;
     char *address, *xml_there; /* for options */
     qm_virt_migration *call;
@@ -61,6 +77,7 @@ clear_link(void *data)
     qm_link *link = data;
 
     qm__virt_migration_free(link->call);
+    qm__tunnel_free(link->tunnel);
     g_clear_pointer(&link->domain, virDomainFree);
     g_clear_pointer(&link->here, virConnectClose);
     g_clear_pointer(&link->there, virConnectClose);
@@ -103,13 +120,14 @@ qm__link_free(qm_link *link)
         qm__virt_migration_wait(link->call, qm__now(), &state);
     while (link->call != NULL && !state.done && !qm__passed(until))
         qm__virt_migration_wait(link->call, until, &state);
+    qm__tunnel_stop(link->tunnel);
     (void) qm__bounded("closing", close_link, link, clear_link,
                        qm__deadline_in(QM_S), NULL);
     g_atomic_rc_box_release_full(link, clear_link);
 }
 
 static bool
-read_domain(void *data, GError **error)
+prepare_link(void *data, GError **error)
 {
     qm_link *link = data;
     char *xml = NULL;
@@ -121,8 +139,14 @@ read_domain(void *data, GError **error)
     if (xml == NULL)
         return qm__virt_failed("reading the VM's XML", error);
     link->xml = xml;
-    if (link->options.tls)
+    if (link->wire == QM_WIRE_SSH && qm__tunnel_is_denied(link->domain))
+        link->wire = QM_WIRE_TLS;
+    if (link->wire == QM_WIRE_TLS)
         link->resident = qm__virt_resident_memory(link->domain);
+    if (link->wire == QM_WIRE_SSH &&
+        !qm__tunnel_new(link->here, link->there, link->uuid,
+                        virDomainGetName(link->domain), &link->tunnel, error))
+        return false;
     link->watched = virConnectRegisterCloseCallback(
                         link->there, on_close,
                         g_memdup2(link->uuid, QM_UUID_LEN), g_free) == 0;
@@ -138,16 +162,21 @@ open_link(qm_engine *e, const qm_node *target, GError **error)
     qm_link *link = g_atomic_rc_box_new0(qm_link);
 
     link->end = e->t.end;
-    link->options.tls =
-        e->params.migration_tls || e->params.image_secret != NULL;
+    link->wire = qm__migration_wire(&e->params);
+    link->address =
+        qm__migration_address(e->params.migration_address, target->name);
     memcpy(link->uuid, qm__engine_uuid(e), QM_UUID_LEN);
     if (qm__virt_connect(uri, false, deadline, &link->there, error) &&
         qm__virt_connect(e->params.hypervisor, false,
                          qm__engine_call(e, e->t.work), &link->here, error) &&
-        qm__bounded("reading the VM's XML", read_domain, link, clear_link,
+        qm__bounded("preparing the migration", prepare_link, link, clear_link,
                     qm__engine_call(e, e->t.work), error)) {
         e->migration.link = link;
-        return true;
+        return link->tunnel == NULL ||
+               (qm__tunnel_start(link->tunnel, uri, link->address, error) &&
+                qm__tunnel_wait(
+                    link->tunnel,
+                    MIN(qm__deadline_in(CONNECT_AT_MOST), e->t.work), error));
     }
     g_atomic_rc_box_release_full(link, clear_link);
     return false;
@@ -224,13 +253,12 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         return false;
     link = e->migration.link;
     e->save.copy = why == NULL ? QM_COPY_LIVE : QM_COPY_PAUSED;
-    link->address =
-        qm__migration_address(e->params.migration_address, target->name);
     link->options = (qm_migrate_options){
         .xml = link->xml_there,
-        .uri = link->address,
+        .uri = link->tunnel != NULL ? qm__tunnel_memory(link->tunnel)
+                                    : link->address,
         .live = why == NULL,
-        .tls = link->options.tls,
+        .tls = link->wire == QM_WIRE_TLS,
         .channels = channels(e),
         .leaves_early = true,
         .source_here = qm__uri_is_local(e->params.hypervisor),
@@ -238,8 +266,7 @@ choose(qm_engine *e, const qm_node *target, GError **error)
     if (can_use_vault(e) &&
         !qm__virt_migration_may_send(&link->options, link->resident, error))
         return false;
-    qm__engine_report(e, "mode", "direct%s%s%s",
-                      link->options.tls ? ", with TLS" : "",
+    qm__engine_report(e, "mode", "direct%s%s%s", wires[link->wire].label,
                       why != NULL ? ", paused: " : "", why != NULL ? why : "");
     return true;
 }
@@ -282,9 +309,8 @@ look_at_copy(migration *m, GError **error)
     m->lost = true;
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "QEMU has sent nothing for %" PRIi64
-                    " s: check the migration "
-                    "network, and that ports 49152 to 49215 are open",
-                    STALLED / QM_S);
+                    " s: check the migration network; %s",
+                    STALLED / QM_S, wires[m->e->migration.link->wire].advice);
 }
 
 /* Its worker reports only while it can read the vault.  Without that, the
@@ -395,6 +421,10 @@ fail(migration *m, GError **error)
         qm__switchover_doubt(qm__engine_uuid(e));
     if (m->abort != NULL)
         g_propagate_error(error, g_steal_pointer(&m->abort));
+    else if (m->state.error != NULL && m->sent < BEGUN && !m->state.arrived)
+        g_set_error(error, m->state.error->domain, m->state.error->code,
+                    "%s (%s)", m->state.error->message,
+                    wires[e->migration.link->wire].advice);
     else if (m->state.error != NULL)
         g_propagate_error(error, g_error_copy(m->state.error));
     else

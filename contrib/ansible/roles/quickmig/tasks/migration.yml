@@ -12,19 +12,6 @@
 - name: Encrypt the memory
   when: quickmig_memory_key != ''
   block:
-    - name: Look for QEMU's certificate
-      ansible.builtin.stat:
-        path: /etc/pki/qemu/server-cert.pem
-      register: quickmig_certificate
-
-    - name: Require it for direct migration
-      ansible.builtin.assert:
-        that: quickmig_transport == 'vault' or quickmig_certificate.stat.exists
-        fail_msg: >-
-          Encrypted direct migration needs QEMU's TLS certificates in /etc/pki/qemu.
-          Install them, or set quickmig_transport to vault.
-        quiet: true
-
     # A new value would make the existing saved states and TPM states unreadable.
     - name: Store the key in a libvirt secret
       ansible.builtin.shell:
