@@ -50,6 +50,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/action/stop.c \
 	src/engine/action/validate.c \
 	src/engine/action/without-vault.c \
+	src/engine/boot/admission.c \
+	src/engine/boot/admission.h \
 	src/engine/boot/domain.c \
 	src/engine/boot/early-boot.c \
 	src/engine/boot/restore.c \

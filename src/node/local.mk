@@ -76,6 +76,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/survey-check.c \
 	src/node/survey-evacuate.c \
 	src/node/survey-files.c \
+	src/node/survey-limits.c \
 	src/node/survey-network.c \
 	src/node/survey-past.c \
 	src/node/survey-devices.c \

@@ -60,5 +60,7 @@ qm_node_facts *survey_facts_of(const survey *s, const char *node);
 void survey_reconsider(const survey *s);
 /* Whether each VM can run here, and why not. */
 void survey_tell_verdicts(const survey *s);
+/* survey-limits.c */
+void survey_limits(const survey *s);
 
 #endif

@@ -22,6 +22,7 @@
 #include "rating/uplinks.h"
 #include "pacemaker/cib.h"
 #include "domain/cpu.h"
+#include "rating/host-memory.h"
 #include "rating/host.h"
 #include "base/log.h"
 #include "node.h"
@@ -182,6 +183,18 @@ look(survey *s, GError **error)
            check(s, error);
 }
 
+/* What guests have not used yet is not free: see engine/boot/admission.c. */
+static void
+deduct_guests(const survey *s)
+{
+    uint64_t left = qm__guest_memory_limit(qm__cib_node(s->cib, s->self));
+
+    QM_EACH_IN (const survey_vm, vm, s->vms)
+        if (vm->here && vm->needs != NULL)
+            left -= MIN(left, vm->needs->memory >> 20);
+    s->view->facts->memory_free = MIN(s->view->facts->memory_free, left);
+}
+
 static void
 steady(survey *s)
 {
@@ -264,6 +277,7 @@ report(survey *s)
     add_migration_test(s->view->facts);
     log_uplinks(s);
     survey_tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
+    deduct_guests(s);
     steady(s);
     if (s->view->cpu != NULL)
         survey_tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
@@ -275,6 +289,7 @@ report(survey *s)
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);
     write_metrics(s);
     survey_evacuate(s);
+    survey_limits(s);
     qm__backups_note(s->cib, s->vms);
 }
 

@@ -42,6 +42,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/edit/draft.h \
 	src/pacemaker/edit/elements.c \
 	src/pacemaker/edit/elements.h \
+	src/pacemaker/edit/managed-property.c \
+	src/pacemaker/edit/managed-property.h \
 	src/pacemaker/edit/stop-hold.c \
 	src/pacemaker/edit/stop-hold.h \
 	src/pacemaker/edit/temporary.c \

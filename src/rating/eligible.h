@@ -7,7 +7,7 @@
  * Can a VM run on a host?  A table of checks over what was found out.  Pure.
  *
  * Certain is only what makes libvirt refuse a start now.  All else is an
- * opinion: hosts overcommit memory, and a guest that cannot be continued can
+ * opinion: memory may be freed, and a guest that cannot be continued can
  * still be booted.
  */
 #include "base/topology.h"

@@ -15,6 +15,7 @@
 #include "base/fail.h"
 #include "domain/cpu.h"
 #include "domain/cpu-check.h"
+#include "host-memory.h"
 #include "host.h"
 #include "link-state.h"
 #include "base/timeouts.h"
@@ -319,26 +320,6 @@ ask_libvirt(void *data, GError **error)
 
 /* --- the kernel ---------------------------------------------------------- */
 
-static uint64_t
-meminfo(const char *text, const char *name)
-{
-    const char *at = strstr(text, name);
-
-    return at != NULL ? g_ascii_strtoull(at + strlen(name), NULL, 10) / 1024
-                      : 0;
-}
-
-static void
-read_memory(qm_node_facts *facts)
-{
-    g_autofree char *text = NULL;
-
-    if (!g_file_get_contents("/proc/meminfo", &text, NULL, NULL))
-        return;
-    facts->memory = meminfo(text, "MemTotal:");
-    facts->memory_free = meminfo(text, "MemAvailable:");
-}
-
 static void
 read_load(qm_node_facts *facts)
 {
@@ -437,7 +418,8 @@ read_host(box *b, const GArray *vms, int64_t deadline, qm_host_view **ret,
                           deadline, error);
 
     if (ok) {
-        read_memory(b->view->facts);
+        b->view->facts->memory = qm__meminfo("MemTotal:");
+        b->view->facts->memory_free = qm__meminfo("MemAvailable:");
         read_load(b->view->facts);
         read_links(b->view, vms);
         b->view->host.hooks = has_hooks();

@@ -9,8 +9,12 @@ src_libqmcore_la_SOURCES += \
 	src/rating/capacity.h \
 	src/rating/eligible.c \
 	src/rating/eligible.h \
+	src/rating/evacuation-time.c \
+	src/rating/evacuation-time.h \
 	src/rating/facts.c \
 	src/rating/facts.h \
+	src/rating/host-memory.c \
+	src/rating/host-memory.h \
 	src/rating/host.c \
 	src/rating/host.h \
 	src/rating/link-state.c \

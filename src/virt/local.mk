@@ -18,6 +18,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/disk-host.h \
 	src/virt/disk-stand-in.c \
 	src/virt/disk-stand-in.h \
+	src/virt/guest-memory.c \
+	src/virt/guest-memory.h \
 	src/virt/handles.h \
 	src/virt/health-report.c \
 	src/virt/health-report.h \

@@ -16,6 +16,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/firmware/firmware.h"
+#include "engine/boot/admission.h"
 #include "engine/boot/watermark.h"
 #include "engine/record/crash-loop.h"
 #include "reclaim.h"
@@ -368,7 +369,8 @@ start_locked(qm_engine *e, bool migrating, GError **error)
         return true;
     if (e->job.kind != QM_JOB_QUEUED_START)
         qm__job_enter(e, migrating ? QM_JOB_MIGRATE_FROM : QM_JOB_START);
-    if (!qm__crash_loop_check(e, error) || !has_turn(e, error))
+    if (!qm__crash_loop_check(e, error) || !has_turn(e, error) ||
+        !qm__engine_admit(e, error))
         return false;
     if (qm__idle_exists(qm__engine_uuid(e))) {
         qm__idle_sync(e);

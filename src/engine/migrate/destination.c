@@ -26,6 +26,7 @@
 #include "image/stream.h"
 #include "engine/job-record.h"
 #include "engine/state/stop-request.h"
+#include "engine/boot/admission.h"
 #include "engine/engine-private.h"
 #include "engine/give-way.h"
 #include "engine/migrate/vault/incoming.h"
@@ -295,8 +296,8 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
     int64_t until = qm__transport_ready_by(e, qm__engine_storage(e));
 
     qm__room_keep(qm__engine_uuid(e));
-    if (!can_read(e, offer, error) || !qm__engine_note(e, 0, error) ||
-        !qm__firmware_fetch(e, false, error) ||
+    if (!can_read(e, offer, error) || !qm__engine_admit(e, error) ||
+        !qm__engine_note(e, 0, error) || !qm__firmware_fetch(e, false, error) ||
         !qm__disks_need_notes(e, error) ||
         !qm__disks_standby(e, until, error) ||
         !qm__disks_check_identity(e, qm__engine_call(e, e->t.end), error))

@@ -117,6 +117,17 @@ virDomainGetState(virDomainPtr d, int *ret_state, int *ret_reason,
 }
 
 int
+virDomainGetInfo(virDomainPtr d, virDomainInfoPtr ret)
+{
+    sim_reply r = ON_DOMAIN(d);
+
+    if (r == NULL)
+        return -1;
+    *ret = (virDomainInfo){.memory = strtoul(r[1], NULL, 10)};
+    return 0;
+}
+
+int
 virDomainGetJobStats(virDomainPtr d, int *ret_type, virTypedParameterPtr *ret,
                      int *ret_n, unsigned flags)
 {

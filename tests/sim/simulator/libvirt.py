@@ -154,6 +154,11 @@ class Libvirt:
     virDomainMigrateSetMaxDowntime = virDomainMigrateSetMaxSpeed = needs_qemu
     virDomainMigrateGetMaxDowntime = needs_qemu
 
+    def virDomainGetInfo(self, call, uuid):
+        memory = self.tree(uuid).find("memory")
+        shift = {"KiB": 0, "MiB": 10, "GiB": 20}[memory.get("unit", "KiB")]
+        return [int(memory.text) << shift]
+
     def virDomainIsActive(self, call, uuid):
         self.tree(uuid)
         return [int(uuid in self.active)]
