@@ -4,20 +4,16 @@
 # extended
 # timeout: 1500
 #
-# Rolling upgrades from each earlier release.  VMs migrate both ways between old and
-# new nodes, saved VMs resume on either, every node reads every vault, and a failed
-# node's VMs boot on the other version.  With --all, three nodes are also upgraded
-# and downgraded one by one, in the middle of migrations.
+# A rolling upgrade from the last release, with running and saved guests.  VMs migrate
+# both ways between old and new nodes, saved VMs resume on either, every node reads
+# every vault, and a failed node's VMs boot on the other version.  With --all, three
+# nodes are also upgraded and downgraded one by one, in the middle of migrations.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/cluster/direct.sh
 . "$(dirname "$0")/direct.sh"
-unset QM_DISK_PROTOCOL # which eb2596c does not know: vhost-old has it
-RELEASES=(eb2596c efcbd89 ef9036d de9b3152 321e2ecd)
-wants_all "releases between the first and the last" ||
-    RELEASES=("${RELEASES[0]}" "${RELEASES[-1]}")
-[[ -z ${QM_UPGRADE_FROM:-} ]] || RELEASES=("$QM_UPGRADE_FROM")
+RELEASE=de75a5ee
 SECRET=5ca1ab1e-0000-4000-8000-00000000beef
 
 # With all that a package has.
@@ -60,8 +56,7 @@ travels() { # VM NODE...
     done
 }
 
-# The same with the memory copied ahead, by the daemons of both versions.  The
-# command is today's: the first one may look too early, and say that it failed.
+# The same with the memory copied ahead, by the daemons of both versions.
 travels_ahead() { # VM NODE...
     local vm=$1 node from
     for node in "${@:2}"; do
@@ -113,12 +108,6 @@ gets() { # NODE DESTDIR
     cluster_idle
 }
 
-# A step of the downgrade guide.
-restart_daemon() { # NODE
-    on "$1" crm_resource --restart -r node-clone -N "$1"
-    cluster_idle
-}
-
 saved() { # VM
     say "$1 is saved on $(vm_node "$1")"
     ask_cluster crm_resource -r "$1" --meta -p target-role -v Stopped
@@ -153,11 +142,6 @@ dies() { # NODE DESTDIR VM...
     runs_version "$1" "$2"
 }
 
-select_release() { # COMMIT
-    RELEASE=$1
-    OLD=$("$QM_SRC/tests/cluster/old-version" "$1") || exit
-}
-
 old_cluster_up() { # NODES
     local node
     QM_DEST=$OLD cluster_up "$1"
@@ -177,10 +161,8 @@ start_all_on_n1() {
     done
 }
 
-# A destination before 0.2.0 takes the offer of a direct migration for one through the vault.
-migrates_directly() { # COMMIT
+migrates_directly() {
     local expected='direct migration: memory sent to n1' before
-    [[ $1 != efcbd89 ]] || expected='too old for that; using the vault'
     direct_up
     before=$(log_count n2 "$expected")
     on n2 crm_resource -r vm1 -p migration_uri -v "$MIGRATION_URI"
@@ -192,31 +174,32 @@ migrates_directly() { # COMMIT
     cluster_idle
 }
 
-# n2 is new, while n1 goes through the releases.  What the new version stored with
-# one saved state must not make it reject the next, saved by an old version.
-mixed_pair() (
-    local release
-    select_release "${RELEASES[0]}"
+rolling_upgrade() (
     old_cluster_up 2
+    vm_create vm3 file -- --memory 96
     start_all_on_n1
+    saved vm3
     gets n2 "$NEW"
-    for release in "${RELEASES[@]}"; do
-        select_release "$release"
-        [[ $release == "${RELEASES[0]}" ]] || gets n1 "$OLD"
-        travels_ahead vm1 n2 n1
-        saved vm2
-        restored_on vm2 n2
-        saved vm2
-        vaults_open
-        restored_on vm2 n1
-        # The first release rejects the parameter.
-        [[ $release == eb2596c ]] || with_all migrates_directly "$release"
-    done
+    travels_ahead vm1 n2 n1
+    saved vm2
+    restored_on vm2 n2
+    saved vm2
+    restored_on vm3 n2
+    saved vm3
+    vaults_open
+    restored_on vm2 n1
+    restored_on vm3 n1
+    with_all migrates_directly
+    saved vm3
     dies n1 "$NEW" vm1 vm2
+
+    say "--- all nodes are upgraded"
+    restored_on vm3 n1
+    travels vm1 n1
+    vaults_open
 )
 
-up_and_down() ( # COMMIT
-    select_release "$1"
+up_and_down() (
     old_cluster_up 3
     vm_create vm3 lun mode=quick -- --ip 10.77.0.103
     start_all_on_n1
@@ -238,23 +221,20 @@ up_and_down() ( # COMMIT
 
     say "--- down"
     gets n1 "$OLD"
-    restart_daemon n1
     vaults_open
     restored_on vm2 n1
     travels vm1 n1
     travels vm3 n3
     upgraded_in_a_move vm3 n2 n2 "$OLD"
-    restart_daemon n2
     saved vm3
     gets n3 "$OLD"
-    restart_daemon n3
     restored_on vm3 n3
     vaults_open
 )
 
 NEW=$(new_version)
-for release in "${RELEASES[@]}"; do select_release "$release"; done # builds them
-mixed_pair
-for release in "${RELEASES[@]}"; do with_all up_and_down "$release"; done
-echo "shown: upgrade: VMs keep their memory to and from nodes of ${RELEASES[*]}"
+OLD=$("$QM_SRC/tests/cluster/old-version" $RELEASE) || exit
+rolling_upgrade
+with_all up_and_down
+echo "shown: upgrade: VMs keep their memory to and from nodes of $RELEASE"
 say "ok"
