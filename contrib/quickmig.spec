@@ -44,6 +44,7 @@ BuildRequires:  pkgconfig(libcrypto) >= 3.0
 BuildRequires:  pkgconfig(libiscsi) >= 1.19
 %endif
 BuildRequires:  pkgconfig(liblz4)
+BuildRequires:  pkgconfig(libzstd)
 BuildRequires:  pkgconfig(libquorum)
 BuildRequires:  pkgconfig(libseccomp) >= 2.5
 BuildRequires:  pkgconfig(libtirpc)

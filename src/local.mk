@@ -28,6 +28,7 @@ src_libqmcore_la_LIBADD = \
 	src/libqmvault.la \
 	$(JSON_GLIB_LIBS) \
 	$(LZ4_LIBS) \
+	$(ZSTD_LIBS) \
 	$(CRYPTO_LIBS) \
 	$(COROSYNC_LIBS) \
 	$(PACEMAKER_LIBS) \

@@ -41,6 +41,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/mount-probe.h \
 	src/base/mounts.c \
 	src/base/mounts.h \
+	src/base/node-key.c \
+	src/base/node-key.h \
 	src/base/pace.c \
 	src/base/pace.h \
 	src/base/parse.c \

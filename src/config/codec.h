@@ -7,11 +7,12 @@
  * How the chunks of a saved state are compressed.
  */
 
-/* The first two are part of the format; AUTO is the writer's: each chunk as it
+/* All but AUTO are part of the format; that is the writer's: each chunk as it
  * pays. */
 typedef enum {
     QM_CODEC_NONE = 0,
     QM_CODEC_LZ4 = 1,
+    QM_CODEC_ZSTD = 2,
     QM_CODEC_AUTO = 255
 } qm_codec;
 

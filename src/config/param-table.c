@@ -276,14 +276,15 @@ static const qm_parameter parameters[] = {
      NUMBER(migration_speed)},
     {.name = "compress",
      .default_value = "auto",
-     .choices = "auto none lz4",
+     .choices = "auto none lz4 zstd",
      .reloadable = true,
      .shortdesc = "compression of the saved state",
      .longdesc =
          "Whether to compress the saved state. auto: each save measures "
          "whether LZ4 makes it faster, and logs the decision. lz4: always "
-         "compress. none: never compress.",
-     ENUM(compress, QM_CODEC_AUTO, QM_CODEC_NONE, QM_CODEC_LZ4)},
+         "compress. zstd: always compress, to a smaller size and with more CPU "
+         "time. none: never compress.",
+     ENUM(compress, QM_CODEC_AUTO, QM_CODEC_NONE, QM_CODEC_LZ4, QM_CODEC_ZSTD)},
     {.name = "threads",
      .default_value = "0",
      .min = 0,
@@ -303,9 +304,10 @@ static const qm_parameter parameters[] = {
      .shortdesc = "libvirt secret that encrypts the saved state",
      .longdesc =
          "The UUID of a libvirt secret of at least 32 bytes, with the same "
-         "value on all nodes. It encrypts the saved state, the UEFI variables "
-         "and the TPM state with AES-256-GCM, and an unencrypted saved state "
-         "is then rejected. A node on which the secret is missing, too short "
+         "value on all nodes. Without it, the saved state is encrypted for the "
+         "nodes' own keys. With it, the UEFI variables and the TPM state are "
+         "encrypted too, and any other saved state "
+         "is rejected. A node on which the secret is missing, too short "
          "or different cannot save or restore the VM: a stop shuts the guest "
          "down, and an existing saved state is kept. Change this parameter "
          "only while the VM is running; it applies from the next save. Disks "

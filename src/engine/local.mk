@@ -26,6 +26,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/access/iscsi/reserved.c \
 	src/engine/access/iscsi/reserved.h \
 	src/engine/access/iscsi/vhost-queues.c \
+	src/engine/access/vault/image-readers.c \
+	src/engine/access/vault/image-readers.h \
 	src/engine/access/vault/image-secret.c \
 	src/engine/access/vault/vault-mount.c \
 	src/engine/action/adopt.c \

@@ -7,7 +7,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include <unistd.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 #include "base/codec.h"
@@ -19,7 +18,7 @@
 
 struct qm_seal {
     bool caller;
-    EVP_PKEY *own;
+    qm_node_key *own;
     qm_hello hello;
     uint8_t key[KEY_LEN];
     uint64_t sent, received;
@@ -32,44 +31,16 @@ failed(const char *what, GError **error)
                     "cannot %s the key for requests between nodes", what);
 }
 
-/* Of several processes, the first link() wins. */
-static void
-create_key(const char *path)
-{
-    g_autofree char *draft = g_strdup_printf("%s.%d", path, (int) getpid());
-    uint8_t secret[KEY_LEN];
-
-    if (RAND_priv_bytes(secret, sizeof secret) == 1 &&
-        g_file_set_contents_full(draft, (char *) secret, sizeof secret,
-                                 G_FILE_SET_CONTENTS_DURABLE, 0600, NULL))
-        (void) !link(draft, path);
-    (void) unlink(draft);
-    explicit_bzero(secret, sizeof secret);
-}
-
 bool
 qm__seal_new(const char *path, bool caller, qm_seal **ret, GError **error)
 {
     g_autoptr(qm_seal) s = g_new0(qm_seal, 1);
-    g_autofree char *secret = NULL;
-    size_t length;
 
-    if (access(path, F_OK) != 0)
-        create_key(path);
-    if (!g_file_get_contents(path, &secret, &length, NULL) || length != KEY_LEN)
-        return qm__fail(
-            error, QM_ERROR_IO,
-            "cannot create or read this node's key %s: check the free "
-            "space, and delete the file if it is damaged",
-            path);
+    if (!qm__node_key_ensure(path, &s->own, error))
+        return false;
     s->caller = caller;
-    s->own = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL,
-                                          (uint8_t *) secret, length);
-    explicit_bzero(secret, length);
-    length = sizeof s->hello.key;
-    if (s->own == NULL ||
-        EVP_PKEY_get_raw_public_key(s->own, s->hello.key, &length) != 1 ||
-        RAND_bytes(s->hello.nonce, sizeof s->hello.nonce) != 1)
+    memcpy(s->hello.key, qm__node_key_public(s->own), sizeof s->hello.key);
+    if (RAND_bytes(s->hello.nonce, sizeof s->hello.nonce) != 1)
         return failed("use", error);
     *ret = g_steal_pointer(&s);
     return true;
@@ -80,7 +51,7 @@ qm__seal_free(qm_seal *s)
 {
     if (s == NULL)
         return;
-    EVP_PKEY_free(s->own);
+    qm__node_key_free(s->own);
     explicit_bzero(s->key, sizeof s->key);
     g_free(s);
 }
@@ -94,24 +65,16 @@ qm__seal_hello(const qm_seal *s)
 bool
 qm__seal_meet(qm_seal *s, const qm_hello *other, GError **error)
 {
-    EVP_PKEY *peer = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL,
-                                                 other->key, sizeof other->key);
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new(s->own, NULL);
     struct {
         uint8_t shared[KEY_LEN];
         qm_hello caller, callee;
     } input = {.caller = s->caller ? s->hello : *other,
                .callee = s->caller ? *other : s->hello};
-    size_t length = sizeof input.shared;
     bool ok =
-        peer != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
-        EVP_PKEY_derive_set_peer(ctx, peer) == 1 &&
-        EVP_PKEY_derive(ctx, input.shared, &length) == 1 &&
+        qm__node_key_agree(s->own, other->key, input.shared) &&
         EVP_Digest(&input, sizeof input, s->key, NULL, EVP_sha256(), NULL) == 1;
 
     explicit_bzero(&input, sizeof input);
-    EVP_PKEY_CTX_free(ctx);
-    EVP_PKEY_free(peer);
     return ok || failed("derive", error);
 }
 

@@ -11,10 +11,7 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <quickmig/error.h>
-
-#define QM_NODE_KEY      "quickmig-node-key" /* a permanent node attribute */
-#define QM_NODE_KEY_FILE "node.key"          /* in the state directory */
+#include "base/node-key.h"
 
 /* What each side sends first, in the clear. */
 typedef struct {
@@ -24,7 +21,7 @@ typedef struct {
 
 typedef struct qm_seal qm_seal;
 
-/* With the node's key in the file @path, which is created if it is missing. */
+/* With the node's key in the file @path, see qm__node_key_ensure(). */
 bool qm__seal_new(const char *path, bool caller, qm_seal **ret, GError **error);
 void qm__seal_free(qm_seal *seal);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_seal, qm__seal_free)

@@ -16,6 +16,7 @@
 #define MAGIC          UINT64_C(0x4b4e4843474d4951) /* "QIMGCHNK" */
 #define FORMAT_VERSION 1
 #define FORMAT_CRYPTED 2 /* who does not know it must not think it damaged */
+#define FORMAT_RING    3 /* the same, for the key ring and zstd */
 
 enum {
     AT_MAGIC = 0,
@@ -35,17 +36,31 @@ enum {
     AT_KEY_CHECK = 128,
     AT_TAG = 144,
     AT_END = 160,
+    AT_RING_COUNT = 168,
+    AT_RING_SENDER = 176,
+    AT_RING_SLOTS = 208,
     AT_CRC = QM_CHUNK_HEADER - 4
 };
+
+#define SLOT_SIZE (QM_RING_ID_LEN + QM_RING_KEY_LEN)
+
+G_STATIC_ASSERT(AT_RING_SLOTS + QM_RING_MAX * SLOT_SIZE <= AT_CRC);
+
+/* The oldest one that has what the chunk uses. */
+static uint32_t
+version_for(const qm_chunk *chunk)
+{
+    if (chunk->cipher == QM_CIPHER_RING || chunk->codec == QM_CODEC_ZSTD)
+        return FORMAT_RING;
+    return chunk->cipher == QM_CIPHER_NONE ? FORMAT_VERSION : FORMAT_CRYPTED;
+}
 
 void
 qm__chunk_out(const qm_chunk *chunk, const uint8_t *vm_uuid, uint8_t *block)
 {
     memset(block, 0, QM_CHUNK_HEADER);
     qm__put64(block + AT_MAGIC, MAGIC);
-    qm__put32(block + AT_VERSION, chunk->cipher == QM_CIPHER_NONE
-                                      ? FORMAT_VERSION
-                                      : FORMAT_CRYPTED);
+    qm__put32(block + AT_VERSION, version_for(chunk));
     qm__put32(block + AT_FLAGS, chunk->flags);
     memcpy(block + AT_UUID, vm_uuid, QM_UUID_LEN);
     qm__put64(block + AT_IMAGE_ID, chunk->image_id);
@@ -70,6 +85,33 @@ qm__chunk_set_end(uint8_t *block, uint64_t end)
     qm__put32(block + AT_CRC, qm__crc32c(0, block, AT_CRC));
 }
 
+void
+qm__chunk_set_ring(uint8_t *block, const qm_ring *ring)
+{
+    uint8_t *slot = block + AT_RING_SLOTS;
+
+    qm__put32(block + AT_RING_COUNT, ring->count);
+    memcpy(block + AT_RING_SENDER, ring->sender.bytes, QM_NODE_KEY_LEN);
+    for (uint32_t i = 0; i < ring->count; i++, slot += SLOT_SIZE) {
+        memcpy(slot, ring->slots[i].id, QM_RING_ID_LEN);
+        memcpy(slot + QM_RING_ID_LEN, ring->slots[i].wrapped, QM_RING_KEY_LEN);
+    }
+    qm__put32(block + AT_CRC, qm__crc32c(0, block, AT_CRC));
+}
+
+void
+qm__chunk_get_ring(const uint8_t *block, qm_ring *ret)
+{
+    const uint8_t *slot = block + AT_RING_SLOTS;
+
+    ret->count = MIN(qm__get32(block + AT_RING_COUNT), QM_RING_MAX);
+    memcpy(ret->sender.bytes, block + AT_RING_SENDER, QM_NODE_KEY_LEN);
+    for (uint32_t i = 0; i < ret->count; i++, slot += SLOT_SIZE) {
+        memcpy(ret->slots[i].id, slot, QM_RING_ID_LEN);
+        memcpy(ret->slots[i].wrapped, slot + QM_RING_ID_LEN, QM_RING_KEY_LEN);
+    }
+}
+
 static bool
 corrupt(const char *what, GError **error)
 {
@@ -79,15 +121,14 @@ corrupt(const char *what, GError **error)
 static bool
 check_version(uint32_t version, GError **error)
 {
-    if (version == FORMAT_VERSION || version == FORMAT_CRYPTED)
+    if (version >= FORMAT_VERSION && version <= FORMAT_RING)
         return true;
     return qm__fail(
         error, QM_ERROR_FORMAT,
         "chunk header: format version %u, this program knows %u to %u", version,
-        FORMAT_VERSION, FORMAT_CRYPTED);
+        FORMAT_VERSION, FORMAT_RING);
 }
 
-/* The version says whether there are any. */
 static bool
 get_cipher(const uint8_t *block, qm_chunk *c)
 {
@@ -96,10 +137,10 @@ get_cipher(const uint8_t *block, qm_chunk *c)
     memcpy(c->salt, block + AT_SALT, QM_SALT_LEN);
     memcpy(c->key_check, block + AT_KEY_CHECK, QM_KEY_CHECK_LEN);
     memcpy(c->tag, block + AT_TAG, QM_TAG_LEN);
-    c->cipher = qm__get32(block + AT_VERSION) == FORMAT_CRYPTED
-                    ? QM_CIPHER_AES_256_GCM
-                    : QM_CIPHER_NONE;
-    return cipher == (uint32_t) c->cipher;
+    if (cipher > QM_CIPHER_RING)
+        return false;
+    c->cipher = (qm_cipher) cipher;
+    return true;
 }
 
 bool
@@ -128,11 +169,13 @@ qm__chunk_in(const uint8_t *block, const uint8_t *vm_uuid, qm_chunk *ret_chunk,
     memcpy(c.digest, block + AT_DIGEST, QM_DIGEST_LEN);
     c.end = qm__get64(block + AT_END);
     codec = qm__get32(block + AT_CODEC);
-    if (codec != QM_CODEC_NONE && codec != QM_CODEC_LZ4)
+    if (codec > QM_CODEC_ZSTD)
         return corrupt("unknown codec", error);
     c.codec = (qm_codec) codec;
     if (!get_cipher(block, &c))
         return corrupt("unknown cipher", error);
+    if (qm__get32(block + AT_VERSION) != version_for(&c))
+        return corrupt("unknown cipher or codec for its version", error);
     if (c.raw_length > QM_CHUNK_PAYLOAD || c.stored_length > c.raw_length ||
         (c.codec == QM_CODEC_NONE && c.stored_length != c.raw_length) ||
         (c.flags & ~QM_CHUNK_LAST) != 0)

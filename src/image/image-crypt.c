@@ -38,11 +38,15 @@
 #define WINDOW    256 /* chunks that may be encrypted out of order */
 
 struct qm_image_key {
+    qm_cipher kind;
+    qm_ring ring; /* a writer's */
     size_t length;
-    uint8_t secret[]; /* as the administrator made it */
+    uint8_t secret[]; /* the administrator's, or that of a ring */
 };
 
 struct qm_image_cipher {
+    qm_cipher kind;
+    qm_ring ring;
     uint8_t vm_uuid[QM_UUID_LEN];
     uint8_t salt[QM_SALT_LEN];
     uint8_t check[QM_KEY_CHECK_LEN];
@@ -53,11 +57,44 @@ struct qm_image_cipher {
     uint64_t sealed[WINDOW];
 };
 
+static qm_image_key *
+new_key(qm_cipher kind, size_t length)
+{
+    qm_image_key *key = g_malloc0(sizeof *key + length);
+
+    key->kind = kind;
+    key->length = length;
+    return key;
+}
+
+bool
+qm__image_key_for(const qm_public_key *readers, unsigned count,
+                  qm_image_key **ret, GError **error)
+{
+    g_autoptr(qm_image_key) key = new_key(QM_CIPHER_RING, QM_RING_KEY_LEN);
+
+    if (!qm__ring_new(readers, count, &key->ring, key->secret, error))
+        return false;
+    *ret = g_steal_pointer(&key);
+    return true;
+}
+
+bool
+qm__image_key_of_ring(const qm_ring *ring, const qm_node_key *own,
+                      qm_image_key **ret, GError **error)
+{
+    g_autoptr(qm_image_key) key = new_key(QM_CIPHER_RING, QM_RING_KEY_LEN);
+
+    if (!qm__ring_open(ring, own, key->secret, error))
+        return false;
+    *ret = g_steal_pointer(&key);
+    return true;
+}
+
 bool
 qm__image_key_new(const char *secret, qm_image_key **ret, GError **error)
 {
     size_t length = strlen(secret);
-    qm_image_key *key;
 
     if (length < QM_IMAGE_SECRET_MIN)
         return qm__fail(
@@ -65,10 +102,8 @@ qm__image_key_new(const char *secret, qm_image_key **ret, GError **error)
             "the secret that encrypts saved states has %zu bytes and "
             "needs %d at least; \"openssl rand -base64 32\" makes one",
             length, QM_IMAGE_SECRET_MIN);
-    key = g_malloc(sizeof *key + length);
-    key->length = length;
-    memcpy(key->secret, secret, length);
-    *ret = key;
+    *ret = new_key(QM_CIPHER_AES_256_GCM, length);
+    memcpy((*ret)->secret, secret, length);
     return true;
 }
 
@@ -136,6 +171,8 @@ qm__image_key_mark(const qm_image_key *key, char *ret, GError **error)
 static bool
 set_keys(qm_image_cipher *c, const qm_image_key *key, GError **error)
 {
+    c->kind = key->kind;
+    c->ring = key->ring;
     return derive(key, c, "key", c->key, KEY_LEN, error) &&
            derive(key, c, "check", c->check, QM_KEY_CHECK_LEN, error);
 }
@@ -176,6 +213,12 @@ qm__image_cipher_for(const qm_image_key *key, const uint8_t *vm_uuid,
                         first->image_id);
     *ret = g_steal_pointer(&c);
     return true;
+}
+
+const qm_ring *
+qm__image_cipher_ring(const qm_image_cipher *c)
+{
+    return &c->ring;
 }
 
 void
@@ -266,7 +309,7 @@ qm__image_seal(qm_image_cipher *c, qm_chunk *chunk, uint8_t *payload,
 
     if (chunk->sequence >= UINT32_MAX || !claim(c, chunk->sequence))
         return failed("counting chunks", error);
-    chunk->cipher = QM_CIPHER_AES_256_GCM;
+    chunk->cipher = c->kind;
     memcpy(chunk->salt, c->salt, QM_SALT_LEN);
     memcpy(chunk->key_check, c->check, QM_KEY_CHECK_LEN);
     ctx = begin(c, chunk, true, error);

@@ -18,6 +18,12 @@ typedef struct qm_image_key qm_image_key;
 
 /* INVALID: too short to be a key.  @secret can be wiped afterwards. */
 bool qm__image_key_new(const char *secret, qm_image_key **ret, GError **error);
+/* A random one for one save, with a ring that only @readers can open. */
+bool qm__image_key_for(const qm_public_key *readers, unsigned count,
+                       qm_image_key **ret, GError **error);
+/* The one in @ring.  Fails like qm__ring_open(). */
+bool qm__image_key_of_ring(const qm_ring *ring, const qm_node_key *own,
+                           qm_image_key **ret, GError **error);
 void qm__image_key_free(qm_image_key *key); /* wipes it */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_image_key, qm__image_key_free)
 
@@ -38,6 +44,8 @@ qm__image_cipher_new(const qm_image_key *key, const uint8_t *vm_uuid,
 bool qm__image_cipher_for(const qm_image_key *key, const uint8_t *vm_uuid,
                           const qm_chunk *first, qm_image_cipher **ret,
                           GError **error);
+/* For the first header; empty if the key is made of a secret. */
+const qm_ring *qm__image_cipher_ring(const qm_image_cipher *c);
 void qm__image_cipher_free(qm_image_cipher *c); /* wipes it */
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_image_cipher, qm__image_cipher_free)
 

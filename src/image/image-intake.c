@@ -37,7 +37,8 @@ struct qm_intake {
     qm_parcel *free;
     unsigned n_free;
     bool taking; /* somebody has the turn */
-    bool held, ended, compress;
+    bool held, ended;
+    qm_codec compress;
     uint64_t taken, given; /* chunks, in all */
     GError *failed;
     /* the caller's, without threads */
@@ -340,7 +341,7 @@ qm__intake_end(qm_intake *in)
 /* --- the caller ---------------------------------------------------------- */
 
 void
-qm__intake_allow(qm_intake *in, unsigned parcels, bool compress)
+qm__intake_allow(qm_intake *in, unsigned parcels, qm_codec compress)
 {
     g_mutex_lock(&in->crew.lock);
     if (parcels > in->allowed)

@@ -5,10 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <lz4.h>
+#include <zstd.h>
 #include "base/crc32c.h"
 #include "base/fail.h"
 #include "base/timeouts.h"
 #include "image-parcel.h"
+
+#define ZSTD_LEVEL 1
 
 qm_parcel *
 qm__parcel_new(uint32_t room)
@@ -31,11 +34,24 @@ qm__parcel_free(qm_parcel *p)
 uint8_t *
 qm__parcel_payload(qm_parcel *p)
 {
-    if (!p->compress)
+    if (p->compress == QM_CODEC_NONE)
         return p->block + QM_CHUNK_HEADER;
     if (p->raw == NULL)
         p->raw = g_malloc(p->room);
     return p->raw;
+}
+
+/* Bytes in @out; 0: it does not fit into @room. */
+static uint32_t
+compress(const qm_parcel *p, uint8_t *out, uint32_t room)
+{
+    size_t n;
+
+    if (p->compress == QM_CODEC_LZ4)
+        return (uint32_t) LZ4_compress_default(
+            (const char *) p->raw, (char *) out, (int) p->filled, (int) room);
+    n = ZSTD_compress(out, room, p->raw, p->filled, ZSTD_LEVEL);
+    return ZSTD_isError(n) ? 0 : (uint32_t) n;
 }
 
 /* Compresses where asked for and worth it; fills the chunk's lengths. */
@@ -43,20 +59,19 @@ static void
 encode(qm_parcel *p)
 {
     uint8_t *out = p->block + QM_CHUNK_HEADER;
-    int n = 0;
+    bool wanted = p->compress != QM_CODEC_NONE;
+    uint32_t n = 0;
 
-    if (p->compress && p->filled > QM_CHUNK_HEADER)
-        n = LZ4_compress_default((const char *) p->raw, (char *) out,
-                                 (int) p->filled,
-                                 (int) (p->filled - QM_CHUNK_HEADER));
+    if (wanted && p->filled > QM_CHUNK_HEADER)
+        n = compress(p, out, p->filled - QM_CHUNK_HEADER);
     p->chunk.raw_length = p->filled;
     if (n > 0) {
-        p->chunk.codec = QM_CODEC_LZ4;
-        p->chunk.stored_length = (uint32_t) n;
+        p->chunk.codec = p->compress;
+        p->chunk.stored_length = n;
     } else {
         p->chunk.codec = QM_CODEC_NONE;
         p->chunk.stored_length = p->filled;
-        if (p->compress && p->filled > 0)
+        if (wanted && p->filled > 0)
             memcpy(out, p->raw, p->filled);
     }
 }
@@ -68,7 +83,7 @@ qm__parcel_pack(qm_parcel *p, qm_image_cipher *cipher, GError **error)
     int64_t before = qm__now();
 
     encode(p);
-    p->took = p->compress ? qm__now() - before : 0;
+    p->took = p->compress != QM_CODEC_NONE ? qm__now() - before : 0;
     if (cipher != NULL && !qm__image_seal(cipher, &p->chunk, payload, error))
         return false;
     p->chunk.payload_crc = qm__crc32c(0, payload, p->chunk.stored_length);
@@ -117,6 +132,9 @@ decode(const qm_chunk *c, const uint8_t *payload, qm_unpack_room *room)
 
     if (room->raw == NULL)
         room->raw = g_malloc(QM_CHUNK_PAYLOAD);
+    if (c->codec == QM_CODEC_ZSTD)
+        return ZSTD_decompress(room->raw, QM_CHUNK_PAYLOAD, payload,
+                               c->stored_length) == c->raw_length;
     n = LZ4_decompress_safe((const char *) payload, (char *) room->raw,
                             (int) c->stored_length, QM_CHUNK_PAYLOAD);
     return n >= 0 && (uint32_t) n == c->raw_length;

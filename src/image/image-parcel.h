@@ -13,14 +13,14 @@
 
 typedef struct qm_parcel qm_parcel;
 struct qm_parcel {
-    uint8_t *block;  /* header block, then payload as stored */
-    uint8_t *raw;    /* payload that is to be compressed; NULL: never yet */
-    uint32_t room;   /* bytes of payload */
-    uint32_t filled; /* of them, before compression */
-    bool compress;   /* payload is in raw, not in block */
-    qm_chunk chunk;  /* image id, sequence, flags …: the caller's */
-    uint32_t span;   /* bytes of block, when it is packed */
-    int64_t took;    /* µs to compress it */
+    uint8_t *block;    /* header block, then payload as stored */
+    uint8_t *raw;      /* payload that is to be compressed; NULL: never yet */
+    uint32_t room;     /* bytes of payload */
+    uint32_t filled;   /* of them, before compression */
+    qm_codec compress; /* not NONE: payload is in raw, not in block */
+    qm_chunk chunk;    /* image id, sequence, flags …: the caller's */
+    uint32_t span;     /* bytes of block, when it is packed */
+    int64_t took;      /* µs to compress it */
     /* the intake's */
     bool ready;
     qm_parcel *next;

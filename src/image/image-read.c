@@ -33,8 +33,9 @@ struct qm_image_reader {
     uint64_t handed;    /* bytes of the log */
     uint64_t raw_total; /* bytes of the stream */
     GChecksum *digest;
-    const qm_image_key *key; /* NULL: it must not be encrypted */
+    const qm_image_key *key; /* of image_secret; NULL: none */
     qm_image_cipher *cipher; /* from the first chunk on */
+    qm_ring *locked_out;     /* see qm__image_reader_locked_out() */
     unsigned threads;        /* that may work for it */
     qm_outlet *outlet;       /* theirs; NULL: there are none */
     qm_unpack_room room;     /* without them */
@@ -68,19 +69,46 @@ wrong_key(const qm_image_reader *r, const char *what, GError **error)
                     r->image_id, what);
 }
 
+/* A key file that cannot be read at the moment is not a lost key. */
+static bool
+open_ring(qm_image_reader *r, const qm_chunk *c, const uint8_t *header,
+          GError **error)
+{
+    g_autofree qm_ring *ring = g_new0(qm_ring, 1);
+    g_autoptr(qm_node_key) own = NULL;
+    g_autoptr(qm_image_key) key = NULL;
+    g_autoptr(GError) why = NULL;
+
+    qm__chunk_get_ring(header, ring);
+    if (qm__node_key_read(NULL, &own, &why) &&
+        qm__image_key_of_ring(ring, own, &key, &why))
+        return qm__image_cipher_for(key, r->vm_uuid, c, &r->cipher, NULL) ||
+               damaged(r, "its key ring is invalid", error);
+    if (why->code == QM_ERROR_CORRUPT)
+        return damaged(r, why->message, error);
+    if (why->code != QM_ERROR_IO && r->locked_out == NULL)
+        r->locked_out = g_steal_pointer(&ring);
+    return qm__fail(error, QM_ERROR_KEY, "saved state %" PRIu64 " is kept: %s",
+                    r->image_id, why->message);
+}
+
 /* Whoever can write to the vault must not be able to offer memory of their own
  * making: with a secret only what it encrypted is taken.  No failure here means
  * that the image is damaged. */
 static bool
-check_key(qm_image_reader *r, const qm_chunk *c, GError **error)
+check_key(qm_image_reader *r, const qm_chunk *c, const uint8_t *header,
+          GError **error)
 {
+    if (r->key != NULL && c->cipher != QM_CIPHER_AES_256_GCM)
+        return wrong_key(r,
+                         "is not encrypted with image_secret, which is set: it "
+                         "is kept; if you know it to be right, start the VM "
+                         "without image_secret",
+                         error);
     if (c->cipher == QM_CIPHER_NONE)
-        return r->key == NULL ||
-               wrong_key(
-                   r,
-                   "is not encrypted, but image_secret is set: it is kept; if "
-                   "you know it to be right, start the VM without image_secret",
-                   error);
+        return r->cipher == NULL || damaged(r, "it is not encrypted", error);
+    if (c->cipher == QM_CIPHER_RING)
+        return r->cipher != NULL || open_ring(r, c, header, error);
     if (r->key == NULL)
         return wrong_key(r,
                          "is encrypted, and the resource has no image_secret: "
@@ -290,7 +318,7 @@ read_all(qm_image_reader *r, int fd, bool follow, const qm_ahead_patience *p,
     do {
         if (!qm__ahead_may_wait(p, error) ||
             !follow_chunk(r, follow, p, &c, &payload, error) ||
-            !check_key(r, &c, error))
+            !check_key(r, &c, payload - QM_CHUNK_HEADER, error))
             return false;
         if (r->outlet != NULL && !(c.flags & QM_CHUNK_LAST)
                 ? !give_to_threads(r, &c, follow, p, error)
@@ -355,6 +383,12 @@ qm__image_reader_decrypt(qm_image_reader *r, const qm_image_key *key)
     r->key = key;
 }
 
+const qm_ring *
+qm__image_reader_locked_out(const qm_image_reader *r)
+{
+    return r->locked_out;
+}
+
 uint64_t
 qm__image_read_bytes(const qm_image_reader *r)
 {
@@ -380,6 +414,7 @@ qm__image_reader_free(qm_image_reader *r)
         return; /* reads into its memory are still in flight: a leak */
     qm__unpack_room_clear(&r->room);
     qm__image_cipher_free(r->cipher);
+    g_free(r->locked_out);
     g_checksum_free(r->digest);
     g_free(r);
 }

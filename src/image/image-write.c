@@ -169,7 +169,7 @@ count_in_round(qm_image_writer *w, const qm_parcel *p)
 {
     if (w->codec != QM_CODEC_AUTO)
         return;
-    if (p->compress != qm__codec_on(&w->choice)) {
+    if ((p->compress != QM_CODEC_NONE) != qm__codec_on(&w->choice)) {
         begin_round(w);
         return;
     }
@@ -196,12 +196,13 @@ judge_codec(qm_image_writer *w)
     begin_round(w);
 }
 
-static bool
-compresses(const qm_image_writer *w)
+static qm_codec
+next_codec(const qm_image_writer *w)
 {
-    return w->codec == QM_CODEC_LZ4 ||
-           (w->codec == QM_CODEC_AUTO &&
-            (w->choice.preferred || qm__codec_on(&w->choice)));
+    if (w->codec != QM_CODEC_AUTO)
+        return w->codec;
+    return w->choice.preferred || qm__codec_on(&w->choice) ? QM_CODEC_LZ4
+                                                           : QM_CODEC_NONE;
 }
 
 /* --- chunks on their way ------------------------------------------------- */
@@ -247,6 +248,8 @@ submit(qm_image_writer *w, qm_parcel *p, GError **error)
 
     if (!has_room(w, p, error))
         return false;
+    if (w->offset == 0 && w->cipher != NULL)
+        qm__chunk_set_ring(p->block, qm__image_cipher_ring(w->cipher));
     if (w->offset == 0)
         memcpy(w->first, p->block, QM_CHUNK_HEADER);
     p->writer = w;
@@ -366,7 +369,7 @@ allow(qm_image_writer *w)
 {
     unsigned making = w->threads > 0 ? w->threads + 1 : 0;
 
-    qm__intake_allow(w->intake, w->depth.depth + making, compresses(w));
+    qm__intake_allow(w->intake, w->depth.depth + making, next_codec(w));
 }
 
 /* One round: waits, takes a chunk that is ready, sends it. */

@@ -13,6 +13,7 @@
 #include <quickmig/record.h>
 #include <quickmig/error.h>
 #include "config/codec.h"
+#include "image-ring.h"
 #include "vault/store.h"
 
 #define QM_CHUNK_MAX     (1024 * 1024) /* bytes, header included */
@@ -24,7 +25,11 @@
 #define QM_END_OPEN   1  /* an end that is not known yet */
 
 /* Part of the format. */
-typedef enum { QM_CIPHER_NONE = 0, QM_CIPHER_AES_256_GCM = 1 } qm_cipher;
+typedef enum {
+    QM_CIPHER_NONE = 0,
+    QM_CIPHER_AES_256_GCM = 1, /* with a key that is made of image_secret */
+    QM_CIPHER_RING = 2,        /* the same, with the key in the image's ring */
+} qm_cipher;
 
 #define QM_SALT_LEN      16 /* bytes */
 #define QM_KEY_CHECK_LEN 16
@@ -56,6 +61,10 @@ void
 qm__chunk_out(const qm_chunk *chunk, const uint8_t *vm_uuid, uint8_t *block);
 /* Changes the end in a header that was encoded. */
 void qm__chunk_set_end(uint8_t *block, uint64_t end);
+/* Adds the key ring to the first header, which was encoded. */
+void qm__chunk_set_ring(uint8_t *block, const qm_ring *ring);
+/* Of a header that qm__chunk_in() has accepted. */
+void qm__chunk_get_ring(const uint8_t *block, qm_ring *ret);
 /* Checks and decodes a header.  CORRUPT, MISMATCH (another VM), FORMAT. */
 bool qm__chunk_in(const uint8_t *block, const uint8_t *vm_uuid,
                   qm_chunk *ret_chunk, GError **error);
@@ -134,9 +143,13 @@ void qm__image_reader_free(qm_image_reader *r);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_image_reader, qm__image_reader_free)
 
 /* The image must be encrypted with this one, which is still needed when it is
- * read; NULL (default): it must not be encrypted.  Else reading it is KEY. */
+ * read; NULL (default): it must be encrypted for this node's key, or not at
+ * all.  Else reading it is KEY. */
 void
 qm__image_reader_decrypt(qm_image_reader *r, const struct qm_image_key *key);
+/* The image's ring, if reading has failed because this node certainly has no
+ * key for it; else NULL. */
+const qm_ring *qm__image_reader_locked_out(const qm_image_reader *r);
 /* So many threads help to receive, or check, decrypt, decompress, and hand on;
  * 0 (default): the caller's does it all. */
 void qm__image_reader_threads(qm_image_reader *r, unsigned threads);

@@ -24,6 +24,8 @@ src_libqmcore_la_SOURCES += \
 	src/image/image-parcel.c \
 	src/image/image-parcel.h \
 	src/image/image-read.c \
+	src/image/image-ring.c \
+	src/image/image-ring.h \
 	src/image/image-write.c \
 	src/image/image-xml.c \
 	src/image/image-xml.h \

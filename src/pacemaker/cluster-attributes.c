@@ -35,6 +35,7 @@
 #include "change.h"
 #include "cluster-attributes.h"
 #include "internal.h"
+#include "node-keys.h"
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
 
@@ -221,7 +222,8 @@ qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
     return true;
 }
 
-/* Once a boot: every update costs a run of the scheduler. */
+/* Once a boot: every update costs a run of the scheduler.  The key comes first;
+ * see node-keys.c. */
 bool
 qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
 {
@@ -236,9 +238,13 @@ qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
     if (!qm__attribute_boot(self->name, deadline, &known, boot, &time_us,
                             error))
         return false;
-    if (known && memcmp(boot, self->boot, sizeof boot) == 0)
+    if (known && memcmp(boot, self->boot, sizeof boot) == 0) {
+        (void) qm__node_key_refresh(self->name, false, deadline,
+                                    NULL); /* the next probe or start does it */
         return true;
-    return run_tool(argv, "publish this node's boot ID", deadline, NULL, error);
+    }
+    return qm__node_key_refresh(self->name, true, deadline, error) &&
+           run_tool(argv, "publish this node's boot ID", deadline, NULL, error);
 }
 
 /* --- released --- */

@@ -77,6 +77,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/model/status-model.h \
 	src/pacemaker/nfs-clients.c \
 	src/pacemaker/nfs-clients.h \
+	src/pacemaker/node-keys.c \
+	src/pacemaker/node-keys.h \
 	src/pacemaker/patch.c \
 	src/pacemaker/patch.h \
 	src/pacemaker/placement.c \

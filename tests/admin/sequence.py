@@ -55,7 +55,7 @@ ACTIONS = {
     "reprobe": Action(3, "!plain", "", "cleanup refresh"),
     "set-parameter": Action(3, "!plain", "", "mode=quick mode=live threads=1 "
                             "stop_action=shutdown on_restore_failure=block "
-                            "downtime_limit=500ms compress=zstd"),
+                            "downtime_limit=500ms compress=gzip"),
     "tune": Action(3, "!plain", "", "downtime_limit=0.5s max_throttle=80% "
                    "threads= compress=lz4 stop_action=shutdwn"),
     "unmanage": Action(2, MANAGED, "+unmanaged", "is-managed maintenance"),

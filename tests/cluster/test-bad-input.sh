@@ -86,7 +86,7 @@ bad_calls() {
     [[ $code -eq 3 && $out == *'unknown action "migrate"'* ]] ||
         die "unknown action: rc $code: $out"
     refused 6 'unknown parameter "disk"' vm1 validate-all OCF_RESKEY_disk=x
-    refused 6 'compress="zip": expected auto none lz4' vm1 validate-all \
+    refused 6 'compress="zip": expected auto none lz4 zstd' vm1 validate-all \
         OCF_RESKEY_compress=zip
     refused 6 'restore_attempts="0": expected a number' vm1 validate-all \
         OCF_RESKEY_restore_attempts=0

@@ -157,11 +157,11 @@ step_later_vault() {
 
 step_invalid() {
     say "invalid values are reported, and the VM runs and migrates"
-    set_unchecked downtime_limit=500ms stop_action=shutdwn compress=zstd bogus=1
+    set_unchecked downtime_limit=500ms stop_action=shutdwn compress=gzip bogus=1
     expect_undisturbed
-    expect 0 'stop_action="shutdwn".*using save.*compress="zstd".*using auto' status
+    expect 0 'stop_action="shutdwn".*using save.*compress="gzip".*using auto' status
     expect 6 'quickmig set web stop_action=.*unknown parameter "bogus"' doctor
-    log_count_exceeds n1 'compress="zstd".*using auto' 0 || die "not logged"
+    log_count_exceeds n1 'compress="gzip".*using auto' 0 || die "not logged"
     vm_remember web
     expect 0 '' move web n2 --yes
     vm_wait_node web n2

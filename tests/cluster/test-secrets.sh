@@ -32,9 +32,10 @@ logs() {
     cat "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log
 }
 
-# Does the vault hold the beginning of a state that libvirt would take?
-in_the_clear() {
-    grep -qaF 'LibvirtQemud' "$(lab lun path vm1-vault)"
+# The cipher of the vault's image is 1 with image_secret; see quickmig-vault(5).
+lacks_secret() {
+    [[ $(od -An -tu4 -j $((4 * 1048576 + 104)) -N4 \
+        "$(lab lun path vm1-vault)") -ne 1 ]]
 }
 
 watch_begin() {
@@ -86,11 +87,11 @@ watch_end() {
 }
 
 move_both_ways() {
-    say "quick, in the clear: what the test looks for is there"
+    say "quick, without the secret"
     vm_remember vm1
     vm_move vm1 n1
     vm_same_boot vm1
-    in_the_clear || die "nothing to be found: the test would prove nothing"
+    lacks_secret || die "the test would prove nothing"
     say "quick, encrypted"
     on n1 crm_resource -r vm1 --set-parameter image_secret -v "$SECRET" \
         >/dev/null || die "set image_secret"
@@ -98,7 +99,7 @@ move_both_ways() {
     vm_same_boot vm1 # reloaded, not restarted
     vm_move vm1 n2
     vm_same_boot vm1
-    is_false in_the_clear || die "the saved state is in the clear"
+    is_false lacks_secret || die "saved without image_secret"
     on n1 crm_resource -r vm1 --set-parameter mode -v live >/dev/null
     cluster_idle
     with_all live_encrypted
@@ -109,7 +110,7 @@ live_encrypted() {
     vm_move vm1 n1
     vm_move vm1 n2
     vm_same_boot vm1
-    is_false in_the_clear || die "the saved state is in the clear"
+    is_false lacks_secret || die "saved without image_secret"
     [[ $(logs | grep -c 'mode: live') -ge 1 ]] || die "not live"
     logs | grep 'resume: guest runs' | sed 's/^/  /'
 }
@@ -130,7 +131,7 @@ inherited() {
     # Not through a pipe: who writes would be told that grep has seen enough.
     grep -q 'precopy: saved: .* bytes' \
         "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log || die "not copied ahead"
-    is_false in_the_clear || die "the saved state is in the clear"
+    is_false lacks_secret || die "saved without image_secret"
 }
 
 # A worker goes by the CIB, whatever else the message names.
@@ -236,7 +237,7 @@ deleted_while_running() {
     lab_wait_until 60 vm_is_gone vm1 || die "it still runs"
     [[ $(on n1 quickmig status --json --vault "${VM_VAULT[vm1]}" |
         jq -r '.vms[0].state') == SAVED ]] || die "not saved"
-    is_false in_the_clear || die "the saved state is in the clear"
+    is_false lacks_secret || die "saved without image_secret"
     grep -q 'stop: saved' "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log ||
         die "no commit"
 }

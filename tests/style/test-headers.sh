@@ -7,6 +7,7 @@
 # shellcheck source=tests/style/files.sh
 . "$(dirname "$0")/files.sh"
 packages=(glib-2.0 gio-2.0 gio-unix-2.0 json-glib-1.0 libxml-2.0 liblz4 uuid
+    libzstd
     libcpg libcmap libquorum pacemaker pacemaker-cib pacemaker-fencing libvirt
     libiscsi)
 read -ra flags <<<"$(pkg-config --cflags "${packages[@]}")"

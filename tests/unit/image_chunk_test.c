@@ -83,6 +83,34 @@ format_of_encrypted_chunks(void **state)
     assert_memory_equal(back.tag, crypted.tag, QM_TAG_LEN);
 }
 
+/* 0.5.0 takes an unknown codec or cipher for damage, but not a version. */
+static void
+format_of_rings_and_zstd(void **state)
+{
+    qm_ring ring = {.sender.bytes = "sender", .count = QM_RING_MAX}, read = {0};
+    uint8_t block[QM_CHUNK_HEADER];
+    qm_chunk chunk = sample, back;
+
+    chunk.codec = QM_CODEC_ZSTD;
+    qm__chunk_out(&chunk, image_vm, block);
+    assert_memory_equal(block, "QIMGCHNK\x03\x00\x00\x00", 12);
+    assert_memory_equal(block + 56, "\x02\x00\x00\x00", 4);
+    chunk = sample;
+    chunk.cipher = QM_CIPHER_RING;
+    ring.slots[1] = (qm_ring_slot){"id", "wrapped"};
+    ring.slots[QM_RING_MAX - 1] = (qm_ring_slot){"last", "key"};
+    qm__chunk_out(&chunk, image_vm, block);
+    qm__chunk_set_ring(block, &ring);
+    assert_memory_equal(block, "QIMGCHNK\x03\x00\x00\x00", 12);
+    assert_memory_equal(block + 104, "\x02\x00\x00\x00", 4);
+    assert_memory_equal(block + 168, "\x40\0\0\0\0\0\0\0sender", 14);
+    assert_memory_equal(block + 208 + 48, "id", 2);
+    assert_memory_equal(block + 208 + 48 + 16, "wrapped", 7);
+    CHECK_OK(qm__chunk_in(block, image_vm, &back, &err));
+    qm__chunk_get_ring(block, &read);
+    assert_memory_equal(&read, &ring, sizeof ring);
+}
+
 static void
 header_comes_back(void **state)
 {
@@ -126,19 +154,22 @@ impossible_values_are_not_believed(void **state)
         uint32_t value;
         int code;
     } patches[] = {
-        {8, 3, QM_ERROR_FORMAT},                      /* version */
-        {8, 2, QM_ERROR_CORRUPT},                     /* without a cipher */
-        {104, 1, QM_ERROR_CORRUPT},                   /* cipher */
-        {104, UINT32_MAX, QM_ERROR_CORRUPT},          /* cipher */
-        {12, 2, QM_ERROR_CORRUPT},                    /* flags */
-        {12, 0x80000001, QM_ERROR_CORRUPT},           /* flags */
-        {16, 0, QM_ERROR_MISMATCH},                   /* VM */
+        {8, 3, QM_ERROR_CORRUPT},            /* without a ring or zstd */
+        {8, 4, QM_ERROR_FORMAT},             /* version */
+        {8, 2, QM_ERROR_CORRUPT},            /* without a cipher */
+        {104, 1, QM_ERROR_CORRUPT},          /* cipher */
+        {104, UINT32_MAX, QM_ERROR_CORRUPT}, /* cipher */
+        {12, 2, QM_ERROR_CORRUPT},           /* flags */
+        {12, 0x80000001, QM_ERROR_CORRUPT},  /* flags */
+        {16, 0, QM_ERROR_MISMATCH},          /* VM */
         {48, QM_CHUNK_PAYLOAD + 1, QM_ERROR_CORRUPT}, /* raw length */
         {48, UINT32_MAX, QM_ERROR_CORRUPT},           /* raw length */
         {52, 0x000a2224, QM_ERROR_CORRUPT},           /* stored > raw */
         {52, UINT32_MAX, QM_ERROR_CORRUPT},           /* stored length */
         {56, QM_CODEC_NONE, QM_ERROR_CORRUPT},        /* stored < raw */
-        {56, QM_CODEC_LZ4 + 1, QM_ERROR_CORRUPT},     /* codec */
+        {56, QM_CODEC_ZSTD, QM_ERROR_CORRUPT},        /* not in version 1 */
+        {104, QM_CIPHER_RING, QM_ERROR_CORRUPT},      /* likewise */
+        {56, QM_CODEC_ZSTD + 1, QM_ERROR_CORRUPT},    /* codec */
         {56, UINT32_MAX, QM_ERROR_CORRUPT},           /* codec */
     };
     uint8_t block[QM_CHUNK_HEADER];
@@ -208,6 +239,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(format_is_as_ever),
         cmocka_unit_test(format_of_encrypted_chunks),
+        cmocka_unit_test(format_of_rings_and_zstd),
         cmocka_unit_test(header_comes_back),
         cmocka_unit_test(every_flipped_bit_is_noticed),
         cmocka_unit_test(impossible_values_are_not_believed),

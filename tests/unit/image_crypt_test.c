@@ -119,6 +119,8 @@ comes_back(void **state)
     check_good(i, i->data, LENGTH);
     save_with(i->store, i->key, IMAGE_ID, QM_CODEC_LZ4, soft, LENGTH);
     check_good(i, soft, LENGTH);
+    save_with(i->store, i->key, IMAGE_ID, QM_CODEC_ZSTD, soft, LENGTH);
+    check_good(i, soft, LENGTH);
     save_with(i->store, i->key, IMAGE_ID, QM_CODEC_NONE, "", 0);
     check_good(i, "", 0);
 }
@@ -368,6 +370,122 @@ another_vm(void **state)
     check_bad(i, i->key, QM_ERROR_KEY, 0);
 }
 
+/* --- for the nodes' keys ------------------------------------------------- */
+
+#define NODES 32
+
+static char *node_dirs;
+
+static void
+become_node(unsigned node)
+{
+    g_autofree char *dir = g_strdup_printf("%s/n%u", node_dirs, node);
+
+    assert_true(g_setenv("QM_STATE_DIR", dir, TRUE));
+}
+
+static qm_public_key
+key_of_node(unsigned node)
+{
+    g_autoptr(qm_node_key) key = NULL;
+
+    become_node(node);
+    CHECK_OK(qm__node_key_ensure(NULL, &key, &err));
+    return *qm__node_key_public(key);
+}
+
+/* The first key is invalid, and the last one is there twice. */
+static void
+save_for_nodes(image *i, qm_codec codec, const void *data)
+{
+    qm_public_key readers[NODES + 2] = {0};
+    g_autoptr(qm_image_key) key = NULL;
+
+    g_free(node_dirs);
+    node_dirs = g_dir_make_tmp("nodes-XXXXXX", NULL);
+    for (unsigned n = 0; n < NODES; n++)
+        readers[n + 1] = key_of_node(n);
+    readers[NODES + 1] = readers[NODES];
+    CHECK_FAILS(qm__image_key_for(readers, 1, &key, &err), QM_ERROR_KEY);
+    CHECK_OK(qm__image_key_for(readers, NODES + 2, &key, &err));
+    save_with(i->store, key, IMAGE_ID, codec, data, LENGTH);
+    memcpy(i->log, i->store->memory, i->store->base.capacity);
+    assert_int_equal(qm__get32(i->log + 168), NODES);
+}
+
+static void
+every_node_reads_it(void **state)
+{
+    image *i = *state;
+    g_autofree uint8_t *soft = stream_new(LENGTH, STREAM_SOFT);
+    int fd;
+
+    save_for_nodes(i, QM_CODEC_NONE, i->data);
+    assert_null(memmem(i->log, i->store->base.capacity, i->data + 1000, 16));
+    assert_true(image_is_complete(i->store, NULL));
+    save_for_nodes(i, QM_CODEC_ZSTD, soft);
+    assert_int_equal(qm__get32(i->log + 56), QM_CODEC_ZSTD);
+    for (unsigned n = 0; n < NODES; n++) {
+        become_node(n);
+        CHECK_OK(load_with(i->store, NULL, &fd, &err));
+        check_contents(fd, soft, LENGTH);
+        assert_int_equal(close(fd), 0);
+    }
+}
+
+static bool
+is_locked_out(image *i)
+{
+    g_autoptr(qm_image_reader) r =
+        qm__image_reader_new(&i->store->base, image_vm, IMAGE_ID);
+
+    CHECK_FAILS(qm__image_read_to(r, -1, false, SOON, NULL, NULL, &err),
+                QM_ERROR_KEY);
+    return qm__image_reader_locked_out(r) != NULL;
+}
+
+/* Only a key that is certainly gone may cost the memory. */
+static void
+other_nodes_do_not(void **state)
+{
+    image *i = *state;
+    g_autofree char *file = NULL;
+    qm_public_key before, after;
+
+    save_for_nodes(i, QM_CODEC_NONE, i->data);
+    become_node(NODES);
+    assert_true(is_locked_out(i));
+    (void) key_of_node(NODES);
+    assert_true(is_locked_out(i));
+
+    before = key_of_node(0);
+    file = g_build_filename(node_dirs, "n0", QM_NODE_KEY_FILE, NULL);
+    assert_true(g_file_set_contents(file, "short", -1, NULL));
+    assert_true(is_locked_out(i));
+    after = key_of_node(0);
+    assert_memory_not_equal(&before, &after, sizeof after);
+
+    assert_int_equal(unlink(file), 0);
+    assert_int_equal(g_mkdir_with_parents(file, 0700), 0); /* unreadable */
+    assert_false(is_locked_out(i));
+}
+
+static void
+ring_is_checked(void **state)
+{
+    image *i = *state;
+
+    save_for_nodes(i, QM_CODEC_NONE, i->data);
+    become_node(0);
+    check_bad(i, i->key, QM_ERROR_KEY, 0); /* anybody can make such an image */
+    i->store->memory[208 + QM_RING_ID_LEN] ^= 1;
+    seal(i->store->memory);
+    check_bad(i, NULL, QM_ERROR_CORRUPT, 0);
+    memset(i->store->memory + 176, 0, QM_NODE_KEY_LEN);
+    seal(i->store->memory);
+    check_bad(i, NULL, QM_ERROR_CORRUPT, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -386,6 +504,9 @@ main(void)
         TEST(marks),
         TEST(header_is_authenticated),
         TEST(another_vm),
+        TEST(every_node_reads_it),
+        TEST(other_nodes_do_not),
+        TEST(ring_is_checked),
     };
 
     run_image_tests(tests);

@@ -169,6 +169,8 @@ end_jobs(qm_engine *e)
     g_clear_pointer(&e->save.live, qm__live_free);
     g_clear_pointer(&e->migration.link, qm__link_free);
     g_clear_pointer(&e->save.written, qm__image_writer_free);
+    g_clear_pointer(&e->save.nodes, g_array_unref);
+    e->save.old_node = NULL;
     g_clear_pointer(&e->save.was_full, qm__mount_unref);
     g_clear_pointer(&e->migration.hints, qm__hints_free);
     g_clear_pointer(&e->migration.purpose, g_free);

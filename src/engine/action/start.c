@@ -27,6 +27,7 @@
 #include "engine/give-way.h"
 #include "engine/job-record.h"
 #include "engine/action/idle-copy.h"
+#include "pacemaker/node-keys.h"
 
 #define MAX_ROUNDS 8
 
@@ -402,6 +403,9 @@ end(qm_engine *e)
     qm__sources_watch(e);
     g_clear_pointer(&e->lock, qm__lock_release);
     qm__engine_set_clock(e);
+    /* An upgrade causes no probe, and the stop may find no CIB. */
+    (void) qm__node_key_refresh(qm__cluster_self(e->cluster)->name, true,
+                                qm__engine_call(e, e->t.work), NULL);
 }
 
 /* After an aborted transition Pacemaker may call start instead of migrate_from.

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/crash.h"
+#include "engine/access/vault/image-readers.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/firmware/firmware.h"
 #include "image/image-crew.h"
@@ -158,6 +159,7 @@ saved_xml(qm_engine *e, const qm_following *f, char **ret_xml, GError **error)
 {
     g_autoptr(qm_image_reader) r = NULL;
     g_autofree char *xml = NULL;
+    GError *why = NULL;
     char *next = NULL;
     qm_store *store;
 
@@ -168,8 +170,11 @@ saved_xml(qm_engine *e, const qm_following *f, char **ret_xml, GError **error)
     qm__image_reader_decrypt(r, e->image_key);
     if (!qm__image_read_xml(r, f != NULL, e->t.work,
                             f != NULL ? f->keep_going : NULL,
-                            f != NULL ? f->opaque : NULL, &xml, error) ||
-        !adapt(e, xml, ret_xml, error) ||
+                            f != NULL ? f->opaque : NULL, &xml, &why)) {
+        qm__readers_explain(e, r, &why);
+        return qm__propagate(error, &why);
+    }
+    if (!adapt(e, xml, ret_xml, error) ||
         !qm__genid_keep(*ret_xml != NULL ? *ret_xml : xml, &next, error))
         return false;
     qm__take_edited_xml(ret_xml, next);

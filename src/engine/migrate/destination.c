@@ -18,6 +18,7 @@
 #include "base/fail.h"
 #include "base/poll-interval.h"
 #include "base/urgent.h"
+#include "engine/access/vault/image-readers.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/access/file/nfs-unblock.h"
 #include "engine/firmware/firmware.h"
@@ -287,7 +288,8 @@ can_read(qm_engine *e, const qm_message *offer, GError **error)
 {
     return qm__engine_need_xml(e, error) && qm__engine_need_key(e, error) &&
            qm__engine_check_mark(e, offer->job.source_name,
-                                 offer->offer.key_mark, error);
+                                 offer->offer.key_mark, error) &&
+           (offer->job.direct || qm__readers_check_self(e, error));
 }
 
 bool

@@ -10,8 +10,8 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/key-file.h"
-#include "ops/remote/channel.h"
 #include "pacemaker/nfs-clients.h"
+#include "pacemaker/node-keys.h"
 #include "pacemaker/rest.h"
 #include "pass.h"
 #include "rating/capacity.h"
@@ -48,7 +48,7 @@ qm__host_attributes_reconcile(const qm_pass *p, GError **error)
         return qm__fail(error, QM_ERROR_BUSY, "a VM is migrating");
     return (named || qm__nfs_publish(self, owners, deadline, error)) &&
            (checked || (publish_capacity(self, deadline, error) &&
-                        qm__channel_publish_key(self, deadline, error) &&
+                        qm__node_key_publish(self, deadline, error) &&
                         qm__store_text(marker, "", error)));
 }
 

@@ -14,6 +14,7 @@
 #include "base/crash.h"
 #include "base/fail.h"
 #include "domain/iscsi/gates.h"
+#include "engine/access/vault/image-readers.h"
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "hints/pace.h"
@@ -529,15 +530,13 @@ qm__engine_stream(qm_engine *e, int64_t deadline, qm_image_writer **ret_writer,
 
     qm__vault_set_deadline(e->vault, deadline);
     if (!qm__vault_image(e->vault, e->record.image_id, true, &save.store,
-                         error))
+                         error) ||
+        !qm__readers_new_writer(e, save.store, &writer, error))
         return false;
-    writer = qm__image_writer_new(save.store, qm__engine_uuid(e),
-                                  e->record.image_id, e->params.compress);
     qm__image_writer_threads(writer, qm__crew_size(e->params.threads));
     w.w = save.writer = writer;
     w.save = &save;
-    if (!qm__image_writer_encrypt(writer, e->image_key, error) ||
-        !run_stream(e, &w, error)) {
+    if (!run_stream(e, &w, error)) {
         e->save.failed_bytes = qm__image_written(writer);
         qm__save_abort(&save, error);
         return false;

@@ -7,6 +7,7 @@
 #include "config.h"
 #include "base/fail.h"
 #include "image/room.h"
+#include "engine/access/vault/image-readers.h"
 #include "engine/migrate/transport.h"
 
 static bool
@@ -30,7 +31,8 @@ choose(qm_engine *e, const qm_node *target, GError **error)
     g_autofree char *why = NULL;
 
     e->save.copy = QM_COPY_PAUSED;
-    if (!fits(e, error) || !qm__transport_may_run(e, &why, error))
+    if (!fits(e, error) || !qm__readers_include(e, target, error) ||
+        !qm__transport_may_run(e, &why, error))
         return false;
     if (why == NULL) {
         why = e->params.mode == QM_MODE_QUICK

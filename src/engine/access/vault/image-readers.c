@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Without image_secret, memory is encrypted for the key of every node in the
+ * CIB.  It is written in the clear only while the CIB shows a node of 0.5.0,
+ * never because something has failed.  An image is given up only when the CIB
+ * shows that no node has a key for it.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include "base/each.h"
+#include "base/fail.h"
+#include "base/log.h"
+#include "image-readers.h"
+#include "pacemaker/node-keys.h"
+
+#define READ_AT_MOST (5 * QM_S) /* there is a copy on this node */
+
+static const char *
+self(const qm_engine *e)
+{
+    return qm__cluster_self(e->cluster)->name;
+}
+
+static int64_t
+read_deadline(const qm_engine *e)
+{
+    return MIN(qm__engine_call(e, e->t.end), qm__deadline_in(READ_AT_MOST));
+}
+
+/* --- saving -------------------------------------------------------------- */
+
+static void
+need_nodes(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (e->save.nodes != NULL)
+        return;
+    if (qm__node_keys_read(read_deadline(e), &e->save.nodes, &why)) {
+        e->save.old_node = qm__node_keys_old(e->save.nodes, self(e));
+        return;
+    }
+    qm__engine_report(e, "keys", "using those that this node saw last: %s",
+                      why->message);
+    e->save.nodes = qm__node_keys_remembered();
+}
+
+bool
+qm__readers_include(qm_engine *e, const qm_node *target, GError **error)
+{
+    const qm_keyed_node *node;
+
+    if (e->params.image_secret != NULL)
+        return true;
+    need_nodes(e);
+    node = qm__node_keys_find(e->save.nodes, target->name);
+    if (e->save.old_node != NULL ||
+        (node != NULL && node->has_key && !node->old))
+        return true;
+    return qm__fail(error, QM_ERROR_KEY,
+                    "%s could not decrypt the memory: it has published no key; "
+                    "crm_resource --refresh -r %s -N %s makes it do so",
+                    target->name, e->resource != NULL ? e->resource : "VM",
+                    target->name);
+}
+
+/* This node's own key counts as it is, whatever the CIB says. */
+static GArray *
+list_keys(qm_engine *e)
+{
+    GArray *keys = g_array_new(FALSE, FALSE, sizeof(qm_public_key));
+    g_autoptr(qm_node_key) own = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (qm__node_key_ensure(NULL, &own, &why))
+        g_array_append_vals(keys, qm__node_key_public(own), 1);
+    else
+        qm__engine_report(e, "keys", "%s", why->message);
+    QM_EACH_ITEM (const qm_keyed_node, n, e->save.nodes)
+        if (n->has_key)
+            g_array_append_val(keys, n->key);
+    return keys;
+}
+
+static bool
+encrypt(qm_engine *e, qm_image_writer *writer, GError **error)
+{
+    g_autoptr(qm_image_key) key = NULL;
+    g_autoptr(GArray) keys = NULL;
+
+    if (e->params.image_secret != NULL)
+        return qm__engine_need_key(e, error) &&
+               qm__image_writer_encrypt(writer, e->image_key, error);
+    if (e->save.old_node != NULL) {
+        qm__warning("%s: its memory is NOT encrypted, because %s runs quickmig "
+                    "0.5.0: upgrade that node, or remove it from the cluster",
+                    qm_vault_get_info(e->vault)->name, e->save.old_node);
+        return true;
+    }
+    keys = list_keys(e);
+    return qm__image_key_for((const qm_public_key *) (void *) keys->data,
+                             keys->len, &key, error) &&
+           qm__image_writer_encrypt(writer, key, error);
+}
+
+bool
+qm__readers_new_writer(qm_engine *e, qm_store *store, qm_image_writer **ret,
+                       GError **error)
+{
+    g_autoptr(qm_image_writer) writer = NULL;
+    qm_codec codec = e->params.compress;
+
+    if (e->params.image_secret == NULL || codec == QM_CODEC_ZSTD)
+        need_nodes(e);
+    if (codec == QM_CODEC_ZSTD && e->save.old_node != NULL)
+        codec = QM_CODEC_LZ4;
+    writer = qm__image_writer_new(store, qm__engine_uuid(e), e->record.image_id,
+                                  codec);
+    if (!encrypt(e, writer, error))
+        return false;
+    *ret = g_steal_pointer(&writer);
+    return true;
+}
+
+/* --- reading ------------------------------------------------------------- */
+
+bool
+qm__readers_check_self(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_node_key) own = NULL;
+    const qm_keyed_node *published;
+
+    if (e->params.image_secret != NULL)
+        return true;
+    need_nodes(e);
+    published = qm__node_keys_find(e->save.nodes, self(e));
+    if (e->save.old_node != NULL || published == NULL || !published->has_key ||
+        published->old ||
+        (qm__node_key_read(NULL, &own, NULL) &&
+         memcmp(qm__node_key_public(own), &published->key,
+                sizeof published->key) == 0))
+        return true;
+    return qm__node_key_publish(self(e), qm__engine_call(e, e->t.end), error) &&
+           qm__fail(error, QM_ERROR_KEY,
+                    "%s had lost its key, and has published a new one: repeat "
+                    "the migration",
+                    self(e));
+}
+
+/* A node that is offline may come back. */
+static char *
+other_readers(const qm_engine *e, const GArray *nodes, const qm_ring *ring)
+{
+    GString *names = g_string_new(NULL);
+
+    QM_EACH_ITEM (const qm_keyed_node, n, nodes)
+        if (n->has_key && qm__ring_has(ring, &n->key) &&
+            g_ascii_strcasecmp(n->name, self(e)) != 0)
+            g_string_append_printf(names, "%s%s", names->len > 0 ? ", " : "",
+                                   n->name);
+    return g_string_free(names, names->len == 0);
+}
+
+void
+qm__readers_explain(qm_engine *e, const qm_image_reader *reader, GError **why)
+{
+    const qm_ring *ring = qm__image_reader_locked_out(reader);
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autoptr(GArray) nodes = NULL;
+    g_autoptr(GError) also = NULL;
+    g_autofree char *others = NULL;
+
+    if (ring == NULL)
+        return;
+    g_clear_error(why);
+    /* Or the next node would wait for the key that this one has lost. */
+    if (!qm__node_key_publish(self(e), deadline, &also))
+        qm__engine_report(e, "keys", "%s", also->message);
+    g_clear_error(&also);
+    if (!qm__node_keys_read(deadline, &nodes, &also)) {
+        g_set_error(why, QM_ERROR, QM_ERROR_KEY,
+                    "%s has no key for the saved memory, which is kept (%s)",
+                    self(e), also->message);
+        return;
+    }
+    others = other_readers(e, nodes, ring);
+    if (others == NULL)
+        g_set_error(why, QM_ERROR, QM_ERROR_CORRUPT,
+                    "no node has a key for the saved memory any more");
+    else
+        g_set_error(why, QM_ERROR, QM_ERROR_KEY,
+                    "%s has no key for the saved memory: start it on %s, or "
+                    "use quickmig discard",
+                    self(e), others);
+}
