@@ -10,7 +10,7 @@
 
 #define FINDING(check, subject)                                                \
     "{\"check\":\"" check "\",\"severity\":\"error\",\"subject\":\"" subject   \
-    "\",\"text\":\"bad\",\"mend\":\"repair\"}"
+    "\",\"text\":\"bad\",\"fix\":\"repair\"}"
 #define ANSWER(question, more, findings)                                       \
     "{\"question\":" question "," more "\"findings\":[" findings "]}"
 

@@ -153,7 +153,7 @@ disks_that_could_be_reserved(void **state)
         if (i == 0)
             assert_null(f->mend); /* a file, say */
         else
-            assert_non_null(strstr(f->mend, "reserve_disks"));
+            assert_non_null(strstr(f->mend, "quickmig move web"));
     }
 }
 

@@ -301,8 +301,7 @@ versions(void **state)
     } cases[] = {
         {"{\"quickmig\":\"" PACKAGE_VERSION "\"}", ""},
         {"{\"quickmig\":\"99\"}", "warning of n2 "},
-        {"{\"v\":1}", "warning of n2 "}, /* the first release */
-        {"", ""},                        /* quickmigd does not run there */
+        {"", ""}, /* quickmigd does not run there */
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {

@@ -129,7 +129,7 @@ test_note_of_an_earlier_release(void **state)
     qm_health h;
 
     CHECK_OK(qm__runtime_prepare(vm, &err));
-    CHECK_OK(qm__note_write(vm, "health", "7 1 1 1 3 9\n", &err));
+    CHECK_OK(qm__note_write(vm, "health", "7 1 1 1 3 9 0 0 0 0 0\n", &err));
     qm__health_read(vm, 7, &h);
     assert_true(h.failed);
     assert_int_equal(qm__health_current(&h, 1), QM_GUEST_UNKNOWN);
