@@ -14,10 +14,13 @@
 #include <signal.h>
 #include <spawn.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "fail.h"
+#include "fd.h"
 #include "spawn.h"
 #include "timeouts.h"
 #include "pace.h"
@@ -59,20 +62,43 @@ drain(stream *s)
     }
 }
 
-/* Reads both streams to their ends.  false: deadline. */
-static bool
-collect(stream streams[2], int64_t deadline)
+/* Reads what the pipe holds now, and closes it. */
+static void
+drain_rest(stream *s)
 {
+    int pending = 0;
+    gsize until;
+
+    if (s->fd >= 0)
+        (void) ioctl(s->fd, FIONREAD, &pending); /* cannot fail for a pipe */
+    for (until = s->text->len + (gsize) pending;
+         s->fd >= 0 && s->text->len < until;)
+        drain(s);
+    if (s->fd >= 0)
+        close(s->fd);
+    s->fd = -1;
+}
+
+/* Reads both streams to their ends, or until the program has exited: what it
+ * leaves in the background may keep them open.  false: deadline. */
+static bool
+collect(stream streams[2], pid_t pid, int64_t deadline)
+{
+    g_auto(qm_fd) exited = (int) syscall(SYS_pidfd_open, pid, 0);
+
     while (streams[0].fd >= 0 || streams[1].fd >= 0) {
-        struct pollfd p[2] = {{.fd = streams[0].fd, .events = POLLIN},
-                              {.fd = streams[1].fd, .events = POLLIN}};
+        struct pollfd p[3] = {{.fd = streams[0].fd, .events = POLLIN},
+                              {.fd = streams[1].fd, .events = POLLIN},
+                              {.fd = exited, .events = POLLIN}};
 
         if (qm__passed(deadline))
             return false;
-        if (poll(p, 2, qm__remaining_ms(deadline)) < 0 && errno != EINTR)
+        if (poll(p, 3, qm__remaining_ms(deadline)) < 0 && errno != EINTR)
             return false;
         for (int i = 0; i < 2; i++)
-            if (streams[i].fd >= 0 && p[i].revents != 0)
+            if (p[2].revents != 0)
+                drain_rest(&streams[i]);
+            else if (streams[i].fd >= 0 && p[i].revents != 0)
                 drain(&streams[i]);
     }
     return true;
@@ -254,7 +280,7 @@ run(const program *p, int64_t deadline, int *ret_exit, char **ret_out,
         return false;
     for (int i = 0; i < 2; i++)
         streams[i].text = g_string_new(NULL);
-    collected = collect(streams, deadline);
+    collected = collect(streams, pid, deadline);
     close_all((int[]){streams[0].fd, streams[1].fd}, 2);
     ok = finish(p->argv[0], pid, collected, deadline, ret_exit, error);
     for (int i = 0; i < 2; i++) {
@@ -346,9 +372,9 @@ collect_paced(stream streams[2], pid_t pid, qm_pace *pace)
     int64_t until = qm__deadline_in(QM_S / 2);
 
     if (pace->rate == 0)
-        return collect(streams, until);
+        return collect(streams, pid, until);
     while (!qm__passed(until)) {
-        bool ended = collect(streams, qm__deadline_in(PACE_EVERY));
+        bool ended = collect(streams, pid, qm__deadline_in(PACE_EVERY));
         bool ahead =
             qm__pace_is_ahead(pace, qm__bytes_written_by(pid), qm__now());
 

@@ -40,12 +40,29 @@ long_answers_are_whole(void **state)
     assert_int_equal(strlen(out), 17000000);
 }
 
+/* Its background job keeps the pipes open for as long as this test runs. */
+static void
+exit_status_counts(void **state)
+{
+    static const char *const argv[] = {
+        "sh", "-c", "echo out; tail -f --pid=$PPID -s 0.1 /dev/null & exit 0",
+        NULL};
+    g_autofree char *out = NULL;
+    int code = 1;
+
+    CHECK_OK(qm__spawn_tied(argv, qm__deadline_in(10 * QM_S), &code, &out, NULL,
+                            &err));
+    assert_int_equal(code, 0);
+    assert_string_equal(out, "out\n");
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exit_codes_are_known),
         cmocka_unit_test(long_answers_are_whole),
+        cmocka_unit_test(exit_status_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
