@@ -58,6 +58,17 @@ finish(qm_share *s, int fd, bool ok, const char *what, const char *path,
     return ok;
 }
 
+static bool
+take_data(const char *path, size_t most, GString **data, GBytes **ret,
+          GError **error)
+{
+    if ((*data)->len > most)
+        return qm__fail(error, QM_ERROR_INVALID, "%s is larger than %zu bytes",
+                        path, most);
+    *ret = g_string_free_to_bytes(g_steal_pointer(data));
+    return true;
+}
+
 bool
 qm__file_read(const char *path, size_t most, GBytes **ret, GError **error)
 {
@@ -71,13 +82,27 @@ qm__file_read(const char *path, size_t most, GBytes **ret, GError **error)
     while (fd >= 0 && data->len <= most &&
            (n = qm__share_pread(s, fd, buf, sizeof buf, (off_t) data->len)) > 0)
         g_string_append_len(data, buf, n);
-    if (!finish(s, fd, n >= 0, "cannot read", path, error))
-        return false;
-    if (data->len > most)
-        return qm__fail(error, QM_ERROR_INVALID, "%s is larger than %zu bytes",
-                        path, most);
-    *ret = g_string_free_to_bytes(g_steal_pointer(&data));
-    return true;
+    return finish(s, fd, n >= 0, "cannot read", path, error) &&
+           take_data(path, most, &data, ret, error);
+}
+
+/* It may be a pipe, or a device without an end. */
+static bool
+read_local(const char *path, size_t most, GBytes **ret, GError **error)
+{
+    g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    g_autoptr(GString) data = g_string_new(NULL);
+    char buf[32768];
+    ssize_t n = -1;
+
+    while (fd >= 0 && data->len <= most &&
+           (n = TEMP_FAILURE_RETRY(read(fd, buf, sizeof buf))) > 0)
+        g_string_append_len(data, buf, n);
+    if (n < 0)
+        return qm__fail(error,
+                        errno == ENOENT ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
+                        "%s: %s", path, g_strerror(errno));
+    return take_data(path, most, &data, ret, error);
 }
 
 bool
@@ -85,19 +110,10 @@ qm__file_load(const char *path, char **ret, size_t *ret_length, GError **error)
 {
     g_autoptr(qm_mount) mount = qm__remote_mount(path);
     g_autoptr(GBytes) data = NULL;
-    g_autoptr(GError) why = NULL;
 
-    if (mount == NULL) {
-        if (g_file_get_contents(path, ret, ret_length, &why))
-            return true;
-        g_set_error_literal(error, QM_ERROR,
-                            why->code == G_FILE_ERROR_NOENT ? QM_ERROR_NOT_FOUND
-                                                            : QM_ERROR_IO,
-                            why->message);
-        return false;
-    }
-    if (!qm__path_responds(path, error) ||
-        !qm__file_read(path, LOAD_MAX, &data, error))
+    if (mount == NULL ? !read_local(path, LOAD_MAX, &data, error)
+                      : !qm__path_responds(path, error) ||
+                            !qm__file_read(path, LOAD_MAX, &data, error))
         return false;
     *ret = g_memdup2(g_bytes_get_data(data, NULL), g_bytes_get_size(data) + 1);
     if (ret_length != NULL)

@@ -77,6 +77,7 @@ refuse 3 "No such file" "$QUICKMIG" vault create /run/dir/none --xml web.xml
 refuse 3 "No such file" "$QUICKMIG" vault create $V --xml none.xml --force
 echo "<domain><name>x" >broken.xml
 refuse 1 "broken.xml" "$QUICKMIG" vault create $V --xml broken.xml --force
+refuse 1 "/dev/zero is larger than" "$QUICKMIG" vault create $V --xml /dev/zero --force
 domain_xml web "$UUID_A" 256 "" >nodisk.xml
 refuse 1 "disk" "$QUICKMIG" vault create $V --xml nodisk.xml --force
 refuse 1 "disk" "$QUICKMIG" vault edit $V --xml nodisk.xml
