@@ -4,8 +4,9 @@
  * ocf:quickmig:Node: quickmigd on every node, as a clone.  Nothing depends on
  * it: a node without it moves VMs more slowly.
  *
- * The daemon holds a lock while it lives, and its file says which process it
- * is: so whether it runs needs no file that could outlive it.
+ * The daemon holds a lock while it lives, so whether it runs needs no file that
+ * could outlive it.  The kernel says which process holds it: the daemon cannot
+ * write that down while /run is full.
  */
 #include "config.h"
 #include <poll.h>
@@ -19,7 +20,7 @@
 #include "agent.h"
 #include "base/log.h"
 #include "base/daemon.h"
-#include "base/key-file.h"
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -175,23 +176,6 @@ migration_speed(GError **error)
     return plain;
 }
 
-/* The file outlasts a stop, because VMs may still be leaving the node then. */
-static void
-store_speed(void)
-{
-    g_autofree char *path =
-        g_build_filename(qm__run_dir(), QM_NODE_SPEED_FILE, NULL);
-    g_autoptr(GError) why = NULL;
-    g_autofree char *speed = migration_speed(&why);
-
-    if (speed == NULL)
-        (void) unlink(path); /* it need not exist */
-    else if (qm__runtime_prepare(NULL, &why))
-        (void) qm__store_text(path, speed, &why);
-    if (why != NULL)
-        qm__warning("migrations have no bandwidth limit: %s", why->message);
-}
-
 static int
 start(void)
 {
@@ -201,7 +185,6 @@ start(void)
     g_autoptr(GError) error = NULL;
     int code = monitor();
 
-    store_speed();
     if (code != OCF_NOT_RUNNING)
         return code;
     if (!qm__spawn(argv, until, &code, NULL, &err, &error))
@@ -224,23 +207,45 @@ start(void)
     return code;
 }
 
-/* The lock's file may still name one that was killed, whose number somebody
- * else has now. */
-static bool
-is_daemon(pid_t pid)
+static char *
+read_proc(const char *dir, const char *name)
 {
-    g_autofree char *path = g_strdup_printf("/proc/%d/comm", (int) pid);
-    g_autofree char *name = NULL;
+    g_autofree char *path = g_build_filename(dir, name, NULL);
+    char *text;
 
-    return g_file_get_contents(path, &name, NULL, NULL) &&
-           strcmp(g_strchomp(name), "quickmigd") == 0;
+    return g_file_get_contents(path, &text, NULL, NULL) ? text : g_strdup("");
+}
+
+static bool
+is_daemon(const char *pid)
+{
+    g_autofree char *given =
+        g_build_filename(qm__run_dir(), QM_DAEMON_LOCK, NULL);
+    g_autofree char *lock = realpath(given, NULL);
+    g_autofree char *proc = g_build_filename("/proc", pid, NULL);
+    g_autofree char *fds = g_build_filename(proc, "fd", NULL);
+    g_autofree char *infos = g_build_filename(proc, "fdinfo", NULL);
+    g_autofree char *name = read_proc(proc, "comm");
+
+    if (strcmp(name, "quickmigd\n") != 0 || lock == NULL)
+        return false;
+    QM_EACH_FILE (fd, fds) {
+        g_autofree char *info = read_proc(infos, fd);
+        g_autofree char *path = g_build_filename(fds, fd, NULL);
+        g_autofree char *file = g_file_read_link(path, NULL);
+
+        if (strstr(info, "\nlock:") != NULL && g_strcmp0(file, lock) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* Asks it to end, then makes it; moves under way go on in their workers. */
 static void
-end(pid_t pid)
+end(const char *pid)
 {
-    int fd = (int) syscall(SYS_pidfd_open, pid, 0);
+    int fd = (int) syscall(SYS_pidfd_open,
+                           (pid_t) g_ascii_strtoll(pid, NULL, 10), 0);
     struct pollfd p = {.fd = fd, .events = POLLIN};
 
     if (fd < 0)
@@ -260,10 +265,10 @@ stop(void)
     g_autoptr(GError) error = NULL;
     pid_t pid;
 
-    /* One that has just started says a moment later who it is. */
     while (look(&pid, &error) && pid != 0 && !qm__passed(until)) {
-        if (pid > 0)
-            end(pid);
+        QM_EACH_FILE (name, "/proc")
+            if (g_ascii_isdigit(*name))
+                end(name);
         (void) poll(NULL, 0, LOOK_MS);
     }
     if (error == NULL && pid != 0)

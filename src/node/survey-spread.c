@@ -6,7 +6,12 @@
  * starts: `quickmigd --spread`, when the cluster probes or starts the daemon.
  */
 #include "config.h"
+#include <unistd.h>
+#include "base/daemon.h"
+#include "base/key-file.h"
 #include "base/log.h"
+#include "base/runtime.h"
+#include "config/param-value.h"
 #include "pacemaker/placement.h"
 #include "rating/spread.h"
 #include "survey-publish.h"
@@ -41,12 +46,34 @@ check_rules(const qm_given *given)
         qm__warning("%s; the default is used", why->message);
 }
 
+/* Migrations read it from a file, which outlasts quickmigd: VMs may still be
+ * leaving the node after its stop. */
+static void
+store_speed(const qm_given *given)
+{
+    const char *value = qm__given_setting(given, "migration_speed");
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_NODE_SPEED_FILE, NULL);
+    g_autofree char *speed = NULL, *stored = qm__node_speed();
+    g_autoptr(GError) why = NULL;
+
+    if (value == NULL || *value == '\0' ||
+        !qm__parameter_parse(qm__parameter_find("migration_speed"), value,
+                             &speed, &why))
+        (void) unlink(path); /* it need not exist */
+    else if (!qm__same(speed, stored) && qm__runtime_prepare(NULL, &why))
+        (void) qm__store_text(path, speed, &why);
+    if (why != NULL)
+        qm__warning("migrations have no bandwidth limit: %s", why->message);
+}
+
 bool
 survey_spread(survey *s, GError **error)
 {
     g_autoptr(qm_status) state = NULL;
     int node;
 
+    store_speed(s->given);
     if (!qm__placement_query(MIN(qm__deadline_in(AT_MOST), s->deadline), &state,
                              error))
         return false;

@@ -179,7 +179,10 @@ rolling_upgrade() (
     vm_create vm3 file -- --memory 96
     start_all_on_n1
     saved vm3
+    on n1 crm_resource -r node -p migration_speed -v 5000
+    cluster_idle
     gets n2 "$NEW"
+    on n2 grep -x 5000 /run/quickmig/migration-speed || die "n2 has lost its bandwidth limit"
     travels_ahead vm1 n2 n1
     saved vm2
     restored_on vm2 n2

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 #
-# ocf:quickmig:Node and the lock by which it knows quickmigd: one that has just
-# taken it, and has not said yet who it is, is ended as well; nobody else is,
-# whatever the lock's file says.
+# ocf:quickmig:Node and the lock by which it knows quickmigd: one that could not
+# write its process ID is ended as well; nobody else is, whatever the lock's file says.
 
 # shellcheck source-path=SCRIPTDIR source=functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/functions.sh" || exit 1
@@ -20,27 +19,18 @@ says_who() {
     grep -q "pid $pid" $LOCK
 }
 
-looks_again() {
-    grep -q poll "/proc/$stop/wchan"
-}
-
 step "none"
 expect_exit $NOT_RUNNING "$AGENT" monitor
 expect_exit 0 "$AGENT" stop
 
-step "one that says late who it is"
+step "one that could not write its process ID, as with a full /run"
 "$QM_BUILD/src/node/quickmigd" --foreground 2>/dev/null &
 pid=$!
 wait_until 5 says_who || fail "no quickmigd"
 expect_exit 0 "$AGENT" monitor
-who=$(<$LOCK)
 : >$LOCK
 expect_exit 0 "$AGENT" monitor
-"$AGENT" stop &
-stop=$!
-wait_until 5 looks_again || fail "it gave up"
-echo "$who" >$LOCK
-wait $stop || fail "exit $?"
+expect_exit 0 "$AGENT" stop
 wait $pid || fail "quickmigd: exit $?"
 expect_exit $NOT_RUNNING "$AGENT" monitor
 
