@@ -117,8 +117,8 @@ send_say_route(const send_job *job)
                     : note->undefine
                         ? "Its definition here is removed then; its disks "
                           "stay, as old copies."
-                        : "Its definition and its disks stay here, as old "
-                          "copies.");
+                        : "Its definition and its disks stay here, as an old "
+                          "copy that cannot be started.");
     g_string_append_c(out, '\n');
     return g_string_free(out, FALSE);
 }

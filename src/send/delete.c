@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Removes a sent VM from the source host.
+ * Removes a sent VM from the source host, or keeps it from starting there.
  *
- * Invariant: a file is deleted only if its copy is durable at the destination
- * and nobody else uses it.  Whatever is kept is reported, with the reason.
+ * Invariants: its start here is blocked before it may run at the destination.
+ * A file is deleted only if its copy is durable at the destination and nobody
+ * else uses it.  Whatever is kept is reported, with the reason.
  */
 #include "config.h"
 #include <errno.h>
@@ -13,6 +14,7 @@
 #include "base/fd.h"
 #include "disk-users.h"
 #include "domain/firmware.h"
+#include "travel-xml.h"
 #include "volume.h"
 
 /* QEMU and its tools lock the images that they have open.  This finds those
@@ -167,4 +169,24 @@ send_delete_source(const send_job *job, virDomainPtr domain, GError **error)
         delete_disks(job, users);
     }
     return true;
+}
+
+bool
+send_block_source(const send_job *job, virDomainPtr domain, bool blocked,
+                  GError **error)
+{
+    g_autofree char *xml = NULL;
+
+    if (domain == NULL || virDomainIsPersistent(domain) == 0)
+        return true;
+    xml =
+        send_domain_xml(job->here, domain,
+                        VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error);
+    if (xml == NULL || qm__start_is_blocked(xml) == blocked)
+        return xml != NULL;
+    qm__start_block(&xml, blocked);
+    return send_define(job->here, xml,
+                       blocked ? "blocking the old copy's start"
+                               : "allowing the VM to start again",
+                       error);
 }

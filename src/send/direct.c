@@ -153,9 +153,9 @@ follow(migration *m)
 
 /* --- its end ------------------------------------------------------------- */
 
-/* libvirt changes nothing of a VM that it migrates; but should this host lose
- * its power now, it must not start it when it is back.  libvirt reads this link
- * then, and settle.c sets right what it remembers. */
+/* libvirt does not set autostart for a VM that it migrates; but should this
+ * host lose its power now, it must not start it when it is back.  libvirt reads
+ * this link then, and settle.c sets right what it remembers. */
 static void
 forbid_autostart(const send_job *job)
 {
@@ -189,7 +189,8 @@ hand_over(migration *m, GError **error)
         return false;
     if (there == NULL)
         return qm__refuse(error, "it has disappeared from the destination");
-    if (!send_mark(job, error))
+    if (!send_mark(job, error) ||
+        !send_block_source(job, m->domain, true, error))
         return false;
     forbid_autostart(job);
     job->note->state = SEND_ASKED;

@@ -53,12 +53,13 @@ send_carry_off(send_job *job, virDomainPtr domain, GError **error)
     if (!send_claim(job, error) || !copy_all(job, error) ||
         !send_flush(job, domain, error))
         return false;
+    xml = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
+    if (xml == NULL || !send_block_source(job, domain, true, error))
+        return false;
     after = changed(job);
     if (virDomainIsActive(domain) != 0 || strcmp(after, before) != 0)
         return qm__refuse(
             error,
             "it was started, or its disks were written to, during the copy");
-    xml = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
-    return xml != NULL &&
-           send_define(job->there, xml, "defining the VM", error);
+    return send_define(job->there, xml, "defining the VM", error);
 }

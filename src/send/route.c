@@ -198,6 +198,11 @@ read_vm(send_job *job, virDomainPtr domain, int state, const char *xml,
 
     if (!qm__domxml_parse(xml, &dom, error))
         return false;
+    if (qm__start_is_blocked(xml))
+        return qm__refuse(error,
+                          "%s on %s is an outdated copy: it was sent to "
+                          "another host before",
+                          dom->name, job->here->name);
     if (!job->off)
         (void) qm__ask_bound(job->here->uri, dom, qm__op_deadline(job->ctx));
     if (!send_xml_disks(xml, note->disks, error) ||

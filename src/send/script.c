@@ -146,6 +146,19 @@ delete_source(const send_job *job, virDomainPtr domain, GString *out)
     }
 }
 
+/* The definition names the overlays by now, and must keep them for as long as
+ * the guest may resume here. */
+static void
+block_source(GString *out)
+{
+    line(out, "\n# It cannot boot here until you remove this with virsh edit.");
+    text(out, "block", QM_START_BLOCK);
+    line(out, "here dumpxml \"$vm\" --inactive --security-info |\n"
+              "    sed \"/^<domain /r $work/block\" >\"$work/blocked\"\n"
+              "here define \"$work/blocked\"\n"
+              "here autostart \"$vm\" --disable");
+}
+
 /* The script can only upload files as they are. */
 static bool
 check_disks(const send_job *job, GError **error)
@@ -210,12 +223,18 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
     line(out, "put \"$file\" \"$pool\" \"$memory\"\n"
               "there restore \"$loaded\" --xml \"$work/there\" --paused\n"
               "there define \"$work/definition\"");
+    if (job->note->persistent)
+        block_source(out);
     line(out, "\n# Who resumes it there must not resume it here any more.\n"
               "there resume \"$vm\"\n"
               "here destroy \"$vm\"\n"
               "there vol-delete --pool \"$pool\" \"$memory\"\n"
               "rm -f \"$file\"");
+    if (job->note->persistent)
+        line(out, "here define \"$work/old\"");
     merge(job, out);
+    if (job->note->autostart)
+        line(out, "there autostart \"$vm\"");
 }
 
 bool
@@ -224,7 +243,7 @@ send_script(const send_job *job, virDomainPtr domain, char **ret_script,
 {
     g_autofree char *now = send_domain_xml(job->here, domain, 0, error);
     g_autofree char *checkpoint = NULL, *xml = NULL, *definition = NULL;
-    g_autofree char *why = NULL, *flush = NULL;
+    g_autofree char *why = NULL, *flush = NULL, *old = NULL;
     g_autofree char *flush_name = send_flush_name();
     GString *out;
 
@@ -240,9 +259,15 @@ send_script(const send_job *job, virDomainPtr domain, char **ret_script,
     job->note->rounds = 0;
     if (definition != NULL)
         flush = send_flush_xml(job, domain, flush_name, error);
-    if (flush == NULL)
+    if (flush != NULL)
+        old = send_domain_xml(job->here, domain,
+                              VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE,
+                              error);
+    if (old == NULL)
         return false;
+    qm__start_block(&old, true);
     out = g_string_new(head);
+    text(out, "old", old);
     set(out, "flush", flush_name);
     text(out, "flush", flush);
     write_script(job, checkpoint, xml, definition, why == NULL, out);

@@ -117,7 +117,8 @@ carry(send_job *job, virDomainPtr domain, send_event *ret_event, GError **error)
             return false;
     }
     *ret_event = SEND_LOADED;
-    return send_carry(job, domain, error);
+    return send_carry(job, domain, error) &&
+           send_block_source(job, domain, true, error);
 }
 
 /* Whatever happens, it runs on one of the two in the end. */

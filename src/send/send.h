@@ -17,7 +17,7 @@
  *     off.c      one that does not run
  *   settle.c     who runs it, and the tidying up: after a move, a failure, a
  *                cancel, and when an earlier command was cut off
- *     delete.c   what is removed from the source host
+ *     delete.c   what is removed from the source host, or blocked there
  */
 #include "base/units.h"
 #include "operations.h"
@@ -118,6 +118,10 @@ send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
 /* Undefines @domain (may be NULL) and, if requested, deletes its disks. */
 bool
 send_delete_source(const send_job *job, virDomainPtr domain, GError **error);
+/* Makes the definition here unstartable, or undoes that.  @domain may be NULL
+ * or transient. */
+bool send_block_source(const send_job *job, virDomainPtr domain, bool blocked,
+                       GError **error);
 /* May libvirt delete the UEFI variables and TPM state with the definition? */
 bool send_may_delete_firmware(const send_job *job, virDomainPtr domain);
 

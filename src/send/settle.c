@@ -324,8 +324,8 @@ set_autostart(virDomainPtr domain, bool on)
         (void) virDomainSetAutostart(domain, 1);
 }
 
-/* What the move leaves behind here: nothing, or an old copy that does not start
- * by itself. */
+/* What the move leaves behind here: nothing, or an old copy that cannot
+ * start. */
 static bool
 clear_here(const send_job *job, const view *v, GError **error)
 {
@@ -336,7 +336,8 @@ clear_here(const send_job *job, const view *v, GError **error)
         return false;
     for (guint i = 0; i < note->disks->len; i++)
         send_overlays_remove(note->disks->pdata[i], note->rounds);
-    return !note->undefine || send_delete_source(job, v->here, error);
+    return note->undefine ? send_delete_source(job, v->here, error)
+                          : send_block_source(job, v->here, true, error);
 }
 
 /* --- actions ------------------------------------------------------------- */
@@ -355,7 +356,8 @@ undo(send_job *job, view *v, bool there, GError **error)
     if (v->seen_here == SEND_PAUSED && virDomainResume(v->here) < 0)
         return send_failed(job->here, "resuming the VM", error);
     set_autostart(v->here, note->autostart);
-    if (!merge_here(job, v, error))
+    if (!send_block_source(job, v->here, false, error) ||
+        !merge_here(job, v, error))
         return false;
     /* Its memory went with the other host. */
     if (v->seen_here == SEND_LEFT && v->here != NULL &&
@@ -390,6 +392,8 @@ arrived(const send_job *job, const view *v, GError **error)
 static bool
 finish(send_job *job, view *v, bool there, GError **error)
 {
+    /* The guest may be waiting: clear_here() tries again, and reports. */
+    (void) send_block_source(job, v->here, true, NULL);
     if (job->note->state == SEND_COPYING && !arrived(job, v, error))
         return false;
     set_autostart(v->here, false); /* also if this host is rebooted now */

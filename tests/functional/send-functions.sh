@@ -14,6 +14,7 @@
 #   send FROM TO [OPTION...]     quickmig send; prints what it says
 #   remember / goes_on NODE      the guest before, and after: on that host alone,
 #                                same boot, memory and disks without damage
+#   cannot_start NODE            its old copy there is off, and stays so
 #   nothing_left NODE NAME...    these are all files in its storage; no note
 #   disk_logs NODE               ends the guest there, and checks its disks
 
@@ -118,6 +119,19 @@ goes_on() {
     guest_wait_full_check vm1 60 || fail "its memory is damaged"
     [[ $(guest_boot_id vm1) == "$BOOT" ]] || fail "it was booted"
     ! grep -a DISKERR "$(guest_console vm1)" || fail "a disk has failed"
+}
+
+cannot_start() {
+    local said
+    is_off "$1" || fail "no old copy on $1"
+    ! said=$(virsh_on "$1" start vm1 2>&1) || fail "the old copy on $1 starts"
+    grep outdated-copy <<<"$said" || fail "its start fails otherwise: $said"
+}
+
+is_blocked() { # NODE
+    local xml
+    xml=$(virsh_on "$1" dumpxml vm1 --inactive) || fail "$1 has no vm1"
+    [[ $xml == *quickmig/outdated* ]]
 }
 
 nothing_left() {

@@ -1,14 +1,17 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# timeout: 240
 #
 # quickmig send: a running VM with a raw and a qcow2 disk goes to a host that is
 # in no cluster with its own, and back: same boot, memory and disks intact,
 # nothing left behind.  What speaks against it is told before anything is
-# touched.
+# touched.  The copy that stays on the source cannot start.
 
 # shellcheck source=send-functions.sh
 . "$(dirname "$0")/send-functions.sh"
+# shellcheck source=tests/lab/crash-points.sh
+. "$QM_SRC/tests/lab/crash-points.sh"
 
 both=(vm1.img vm1-b.qcow2)
 
@@ -28,6 +31,7 @@ tutorial() { # N FROM TO
     on "$2" quickmig "${words[@]}" 2>&1 | tee "$QM_LAB_DIR/said"
 }
 
+use_crash_points
 send_up --ip 10.77.0.101
 remember
 
@@ -81,8 +85,50 @@ tutorial 2 n2 n1 || fail "not sent back"
 goes_on n1
 nothing_left n1 "${both[@]}"
 nothing_left n2 "${both[@]}"
-[[ $(virsh_on n2 domstate vm1) == "shut off" ]] || fail "no old copy on n2"
 [[ $(virsh_on n2 domblklist vm1 | awk '{ print $2 }' | xargs) == \
     "$IMAGES/vm1.img $IMAGES/vm1-b.qcow2" ]] || fail "its disks on n2"
+cannot_start n2
+is_false is_blocked n1 || fail "the block has been sent along"
+refused "outdated copy" n2 n1 --offline
+refused "virsh undefine it there" n1 n2
+
+# In both modes the guest may run at the destination from this point on.
+interrupted() { # MODE POINT
+    step "--- $1, killed at $2"
+    on n1 sh -c "echo $2 quickmig process >/run/quickmig/crash"
+    ! send n1 n2 --mode "$1" || fail "it was not killed"
+    is_blocked n1 || fail "the old copy could start"
+}
+
+drop_old_copy() { # NODE
+    virsh_on "$1" undefine vm1
+    on "$1" rm "${both[@]/#/$IMAGES/}"
+}
+
+drop_old_copy n2
+interrupted quick send-asked
+on n1 quickmig cancel vm1 || fail "not taken back"
+is_false is_blocked n1 || fail "the VM cannot boot again"
+goes_on n1
+interrupted live send-resumed
+cannot_start n1
+send n1 n2 || fail "not completed"
+cannot_start n1
+goes_on n2
+
+step "as a script"
+drop_old_copy n1
+on n2 quickmig send vm1 "$(uri n1)" --script >"$QM_LAB_DIR/script"
+on n2 sh "$QM_LAB_DIR/script" || fail "the script failed"
+cannot_start n2
+goes_on n1
 disk_logs n1
+
+step "off, and the old copy is started on purpose"
+drop_old_copy n2
+send n1 n2 --offline || fail "not sent"
+cannot_start n1
+is_false is_blocked n2 || fail "the block has been sent along"
+virsh_on n1 dumpxml vm1 | sed '/<sysinfo/,/<.sysinfo>/d' | virsh_on n1 define /dev/stdin
+virsh_on n1 start vm1 --paused || fail "the old copy is lost"
 echo "PASS"

@@ -9,6 +9,8 @@
 #include "domain/domxml-internal.h"
 #include "relocate.h"
 
+#define START_BLOCK_PATH "sysinfo[entry/@name='" QM_START_BLOCK_NAME "']"
+
 static void
 store(xmlDoc *doc, char **xml)
 {
@@ -24,7 +26,7 @@ clear_storage(xmlNode *disk, const char *format)
     qm__xml_set(qm__xml_ensure(disk, "driver"), "type", format);
 }
 
-/* @text was made by disks.c. */
+/* @text has been parsed before. */
 static xmlDoc *
 parse_own(const char *text)
 {
@@ -87,6 +89,26 @@ qm__drive_eject(char **xml, const char *target)
 
     qm__xml_drop(qm__xml_open_disk(*xml, target, &doc), "source",
                  "backingStore", NULL);
+    store(doc, xml);
+}
+
+bool
+qm__start_is_blocked(const char *xml)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    return qm__xml_matches(qm__xml_open(xml, "the domain XML", &doc, NULL),
+                           START_BLOCK_PATH);
+}
+
+void
+qm__start_block(char **xml, bool blocked)
+{
+    g_autoptr(xmlDoc) doc = parse_own(*xml), block = parse_own(QM_START_BLOCK);
+
+    qm__xml_drop_all(xmlDocGetRootElement(doc), START_BLOCK_PATH);
+    if (blocked)
+        qm__xml_copy(xmlDocGetRootElement(doc), xmlDocGetRootElement(block));
     store(doc, xml);
 }
 

@@ -15,6 +15,18 @@ void qm__disk_relocate(char **xml, const char *target, const qm_disk *chain);
 void qm__disk_uncover(char **xml, const qm_disk *layer, const char *format);
 void qm__drive_eject(char **xml, const char *target);
 
+/* libvirt has no switch that disables a domain.  This element makes its start
+ * fail with a message that names the file, and adds no device. */
+#define QM_START_BLOCK_NAME "opt/quickmig/outdated"
+#define QM_START_BLOCK_FILE "/nonexistent/outdated-copy-left-by-quickmig-send"
+#define QM_START_BLOCK                                                         \
+    "<sysinfo type='fwcfg'><entry name='" QM_START_BLOCK_NAME                  \
+    "' file='" QM_START_BLOCK_FILE "'/></sysinfo>"
+
+bool qm__start_is_blocked(const char *xml);
+/* Adds or removes that element.  @xml must be well-formed. */
+void qm__start_block(char **xml, bool blocked);
+
 /* What @networks ("OLD=NEW"; may be NULL) makes of @name; never NULL. */
 const char *qm__network_renamed(const char *const *networks, const char *name);
 /* The same for all interfaces of a domain.  CORRUPT. */
