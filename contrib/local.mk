@@ -118,6 +118,7 @@ collection_files = \
 	contrib/ansible/roles/quickmig/tasks/update-node.yml \
 	contrib/ansible/roles/quickmig/tasks/update.yml \
 	contrib/ansible/roles/quickmig/tasks/upgrade.yml \
+	contrib/ansible/roles/quickmig/tasks/watchdog-choice.yml \
 	contrib/ansible/roles/quickmig/tasks/watchdog.yml \
 	contrib/ansible/roles/quickmig/vars/main.yml \
 	$(NULL)

@@ -13,7 +13,7 @@ quickmig_nodes:
 
     quickmig_bmc_user: admin
     quickmig_bmc_password: "{{ lookup('file', inventory_dir ~ '/bmc-password') }}"
-    # quickmig_watchdog_fencing: true  # behind the BMCs, or instead of them
+    # quickmig_watchdog_fencing: true  # by default only with three votes, two links and hardware watchdogs
     # quickmig_sbd_device: /dev/disk/by-id/SBD-LUN
 
     quickmig_nfs: 192.0.2.10:/export/vms

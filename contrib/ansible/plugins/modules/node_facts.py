@@ -132,6 +132,19 @@ def running_vms() -> list[str]:
     return sorted(name for name in names if name not in SCRATCH_DOMAINS)
 
 
+def idle_watchdogs(root: Path = Path("/sys/class/watchdog")) -> list[str]:
+    """The hardware watchdogs that no program uses.  Opening one arms it."""
+    names = [
+        device.name
+        for device in sorted(root.glob("watchdog*"))
+        if read(device / "state") == b"inactive\n"
+        and read(device / "identity") != b"Software Watchdog\n"
+    ]
+    if "watchdog0" in names:
+        names.append("watchdog")
+    return [f"/dev/{name}" for name in names]
+
+
 def main() -> None:
     module = AnsibleModule(argument_spec={}, supports_check_mode=True)
     if not module.get_bin_path("dpkg-query"):
@@ -146,6 +159,7 @@ def main() -> None:
         **configuration(module),
         **pacemaker(module),
         "vms": running_vms(),
+        "idle_watchdogs": idle_watchdogs(),
         "packages": re.findall(
             r"(?m)^installed (\S+)", module.run_command(query)[1]
         ),

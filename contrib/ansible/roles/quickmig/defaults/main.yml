@@ -14,7 +14,7 @@ quickmig_bmc_password: ""
 quickmig_bmc_agent: fence_ipmilan
 quickmig_bmc_options: "{{ {'lanplus': 1} if quickmig_bmc_agent == 'fence_ipmilan' else {} }}"
 quickmig_sbd_device: ""
-quickmig_watchdog_fencing: false
+quickmig_watchdog_fencing: auto
 quickmig_watchdog: /dev/watchdog
 
 quickmig_nfs: ""

@@ -36,7 +36,7 @@
   ansible.builtin.set_fact:
     quickmig_ip: "{{ quickmig_address }}"
     quickmig_ip2: "{{ quickmig_address2 }}"
-    quickmig_resets_itself: "{{ quickmig_uses_watchdog }}"
+    quickmig_has_watchdog: "{{ quickmig_watchdog in quickmig_node.idle_watchdogs or quickmig_node.sbd_runs }}"
     quickmig_fencing:
       bmc: "{{ quickmig_bmc }}"
       agent: "{{ quickmig_bmc_agent }}"
@@ -56,6 +56,9 @@
     quickmig_leader: "{{ quickmig_first }}"
     quickmig_existing: "{{ quickmig_its_state }}"
     quickmig_needs_arbiter: "{{ quickmig_arbiters | length > 0 and quickmig_its_state.quorum_device == '' }}"
+
+- name: Decide on watchdog fencing
+  ansible.builtin.import_tasks: watchdog-choice.yml
 
 - name: Check the host's address
   ansible.builtin.assert:
@@ -131,7 +134,7 @@
     - name: Check the watchdog setting
       ansible.builtin.assert:
         that:
-          - quickmig_uses_watchdog == hostvars[quickmig_leader].quickmig_resets_itself
+          - quickmig_uses_watchdog == hostvars[quickmig_leader].quickmig_uses_watchdog
           - not (quickmig_uses_watchdog and quickmig_sbd_device != '')
         fail_msg: quickmig_watchdog_fencing must be the same on all nodes, and excludes quickmig_sbd_device.
         quiet: true
@@ -152,7 +155,7 @@
               not quickmig_existing.configured or quickmig_new | length == 0
               or (quickmig_existing.sbd_runs and quickmig_existing.quorum_device != '')
             fail_msg: >-
-              Add the nodes before you set quickmig_watchdog_fencing. Once it is on, new nodes need
+              Add the nodes before you turn watchdog fencing on. Once it is on, new nodes need
               a quorum device, from an earlier run.
             quiet: true
 

@@ -8,7 +8,6 @@ quickmig_peer: "{{ quickmig_names | reject('eq', inventory_hostname) | first }}"
 quickmig_receivers: "{{ [quickmig_notify, quickmig_heartbeat] | flatten | select | list }}"
 quickmig_state_dir: /var/lib/quickmig-ansible
 quickmig_memory_secret: "{{ 'quickmig memory' | to_uuid }}"
-quickmig_uses_watchdog: "{{ quickmig_watchdog_fencing | bool }}"
 # sbd does not start if sync_timeout exceeds the watchdog's timeout.
 quickmig_quorum_timeouts: timeout=3000 sync_timeout=5000
 quickmig_uses_directory: "{{ quickmig_nfs != '' or quickmig_ceph == '' }}"
