@@ -321,7 +321,7 @@ const cli_command cli_commands[] = {
          CLI_FLAG("full", full, "begin a new chain"),
          CLI_FLAG("no-compress", no_compress, "no lz4, as virtnbdmap requires"),
          RETENTION, BANDWIDTH,
-         CLI_FLAG("verify", verify, "read the whole chain before extending it"),
+         CLI_FLAG("verify", verify, "read the chain even if it is not due"),
          CLI_FLAG("new-destination", new_destination,
                   "accept new or replaced storage at DIR"),
          DRY_RUN, CLI_OPT_TIMEOUT, CLI_OPT_JSON),

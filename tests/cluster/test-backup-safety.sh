@@ -106,8 +106,36 @@ step_pruning() {
     on n1 quickmig restore web "$BACKUP" --verify
 }
 
+# The destination is a loop device, so that it can change beneath the page cache.
+step_read_back() {
+    local BACKUP=/run/medium medium=$QM_LAB_DIR/medium tool=$QM_LAB_DIR/tools/virtnbdbackup
+    back_to_n1
+    truncate -s 2G "$medium"
+    mkfs.ext4 -q "$medium"
+    on n1 mount --mkdir -o loop "$medium" "$BACKUP"
+    install -D /dev/stdin "$QM_LAB_DIR/tools/rot" <<SCRIPT
+#!/bin/sh -e
+sync -f $BACKUP
+cat "\$1" >/dev/null
+block=\$(debugfs -R "bmap \${1#$BACKUP} 9" $medium)
+echo rot | dd of=$medium bs=\$(stat -f -c %S $BACKUP) seek="\$block" conv=notrunc,fsync
+SCRIPT
+    backs_up '.level == "full"' --new-destination
+    backs_up '.level == "incremental"'
+    on n1 sh -c "${tool%/*}/rot $BACKUP/web/1-*/vda.full.data"
+    backs_up '.level == "full" and (.damaged | length) == 2'
+    # shellcheck disable=SC2016 # for the script
+    printf '%s\n' '#!/bin/sh -e' '/usr/bin/virtnbdbackup "$@"' \
+        "[ \$# -le 1 ] || ${tool%/*}/rot $BACKUP/web/3-*/vda.full.data" | install /dev/stdin "$tool"
+    is_refused on n1 env "PATH=${tool%/*}:/usr/sbin:/usr/bin" quickmig backup web "$BACKUP" --full ||
+        die "a backup that the storage has lost counts as good"
+    has_failed 'reads back differently'
+    on n1 umount "$BACKUP"
+}
+
 step_timers() {
     back_to_n1
+    backs_up '.level == "full"'
     refuses 0 '"backups" *: *\[ *\]' on n2 quickmig backup --all --local --json "$BACKUP"
     has_failed 'no timer on n1'
     prints 'no timer on n1' on n1 quickmig doctor || die "doctor is silent"
@@ -242,7 +270,7 @@ protect n1 web
 back_to_n1
 lab_wait_until 90 on n1 virsh qemu-agent-command web '{"execute":"guest-ping"}' || die "no agent"
 vm_remember web
-steps=(destination scratch_space evacuation damage pruning)
+steps=(destination scratch_space evacuation damage pruning read_back)
 more=(timers hung_backup new_destination snapshots refused_merge last_release foreign_paths
     cannot_begin node_crash)
 ! wants_all "${more[@]}" || steps+=("${more[@]}")

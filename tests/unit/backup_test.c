@@ -105,6 +105,33 @@ any_damage_of_a_label_is_noticed(void **state)
         qm__listed_file_parse("1 2 3 a/../../b", &(qm_listed_file){0}));
 }
 
+static void
+large_chains_are_read_less_often(void **state)
+{
+    static const struct {
+        uint64_t gib;
+        int64_t minutes_ago;
+        bool due;
+    } cases[] = {
+        {3, 0, true},        {4, 59, false},   {4, 60, true},
+        {96, 1439, false},   {96, 1440, true}, {9000, 10079, false},
+        {9000, 10080, true}, {9000, -1, true}, /* a clock was wrong */
+    };
+    const int64_t now = NEW_YEAR * QM_S;
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autofree char *half = qm__listed_file_format(
+            &(qm_listed_file){.size = cases[i].gib << 29, .name = "vda"});
+        qm_backup_label label = {.data = (char *[]){half, half, NULL},
+                                 .verified_us =
+                                     now - cases[i].minutes_ago * 60 * QM_S};
+
+        assert_int_equal(qm__backup_label_is_due(&label, now), cases[i].due);
+        label.verified_us = 0; /* as earlier releases wrote it */
+        assert_true(qm__backup_label_is_due(&label, now));
+    }
+}
+
 /* Of 5 MiB with one byte of data. */
 static uint32_t
 checksum_of(off_t offset, bool sparse)
@@ -147,6 +174,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(retention),
         cmocka_unit_test(any_damage_of_a_label_is_noticed),
+        cmocka_unit_test(large_chains_are_read_less_often),
         cmocka_unit_test(checksums_ignore_holes_but_not_places),
     };
 

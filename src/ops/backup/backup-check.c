@@ -73,9 +73,18 @@ add_chunk(reader *r)
     return true;
 }
 
+static int64_t
+drop_cache(const qm_io_call *call, void *data)
+{
+    (void) data;
+    errno = posix_fadvise(call->fd, 0, 0, POSIX_FADV_DONTNEED);
+    return errno == 0 ? 0 : -1;
+}
+
+/* @cached: what was written is wanted, rather than what the storage has. */
 static bool
-read_checksum(qm_session *s, const char *path, qm_listed_file *file,
-              GError **error)
+read_checksum(qm_session *s, const char *path, bool cached,
+              qm_listed_file *file, GError **error)
 {
     g_autoptr(qm_share) io = qm__share_new(path, qm__deadline_in(READ_TIME));
     g_autofree char *doing = g_strconcat("checking ", file->name, NULL);
@@ -87,7 +96,11 @@ read_checksum(qm_session *s, const char *path, qm_listed_file *file,
     r->io = io;
     r->size = (off_t) file->size;
     r->fd = qm__share_openat(io, AT_FDCWD, path, O_RDONLY | O_CLOEXEC, 0);
-    ok = r->fd >= 0 || qm__share_failed(io, "cannot read", path, error);
+    ok = (r->fd >= 0 &&
+          (cached ||
+           qm__share_call(io, &(qm_io_call){.run = drop_cache, .fd = r->fd},
+                          NULL, NULL) == 0)) ||
+         qm__share_failed(io, "cannot read", path, error);
     while (ok && r->at < r->size) {
         if (qm__pace_is_ahead(&pace, r->read, qm__now()))
             g_usleep(50 * QM_MS);
@@ -127,10 +140,17 @@ bool
 qm__list_file(qm_session *s, const char *path, GStrv *list, GError **error)
 {
     g_autofree char *entry = NULL;
-    qm_listed_file file;
+    qm_listed_file file, stored;
 
-    if (!describe(path, &file, error) || !read_checksum(s, path, &file, error))
+    if (!describe(path, &file, error) ||
+        !read_checksum(s, path, true, &file, error))
         return false;
+    stored = file;
+    if (!read_checksum(s, path, false, &stored, error))
+        return false;
+    if (stored.checksum != file.checksum)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "%s reads back differently: check its storage", path);
     entry = qm__listed_file_format(&file);
     qm__strv_append(list, entry);
     return true;
@@ -155,7 +175,7 @@ compare(qm_checker *c, const char *path, const qm_listed_file *then,
                         now.size, then->size);
     sound = marked.st_mode == 0;
     if (c->thorough || (sound && now.mtime_ns != then->mtime_ns)) {
-        if (!read_checksum(c->session, path, &now, error))
+        if (!read_checksum(c->session, path, false, &now, error))
             return false;
         sound = now.checksum == then->checksum;
     }

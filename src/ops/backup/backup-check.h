@@ -9,7 +9,8 @@
 
 #include "backup-point.h"
 
-/* Reads @path, and appends its entry to one of a label's lists. */
+/* Appends the entry of @path, a file that was just flushed, to one of a label's
+ * lists.  CORRUPT: the storage returns other data than the page cache has. */
 bool
 qm__list_file(qm_session *s, const char *path, GStrv *list, GError **error);
 

@@ -15,9 +15,13 @@
 
 #define LABEL_VERSION 1
 #define GROUP         "backup"
+/* Limits the average load that verifying one VM's chain causes. */
+#define VERIFY_BYTES_PER_HOUR (UINT64_C(4) << 30)
+#define VERIFY_HOURS_MAX      (7 * 24)
 
 static const qm_key keys[] = {
     QM_KEY("time", qm_backup_label, time_us),
+    QM_KEY("verified", qm_backup_label, verified_us),
     QM_KEY("uuid", qm_backup_label, uuid, .required = true),
     QM_KEY("lineage", qm_backup_label, lineage),
     QM_KEY("stamp", qm_backup_label, stamp),
@@ -110,6 +114,20 @@ qm__backup_label_parse(const char *text, size_t length, qm_backup_label *ret,
     }
     *ret = label;
     return true;
+}
+
+bool
+qm__backup_label_is_due(const qm_backup_label *label, int64_t now_us)
+{
+    uint64_t bytes = 0;
+    qm_listed_file file;
+
+    for (char **entry = label->data; entry != NULL && *entry != NULL; entry++)
+        if (qm__listed_file_parse(*entry, &file))
+            bytes += file.size;
+    return label->verified_us <= 0 || label->verified_us > now_us ||
+           (uint64_t) ((now_us - label->verified_us) / G_TIME_SPAN_HOUR) >=
+               MIN(bytes / VERIFY_BYTES_PER_HOUR, VERIFY_HOURS_MAX);
 }
 
 void

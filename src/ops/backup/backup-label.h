@@ -12,6 +12,7 @@
 
 typedef struct {
     int64_t time_us;
+    int64_t verified_us; /* when all of @data was last read; 0: unknown */
     char *uuid;
     char *definition;
     char *lineage; /* an increment can follow only while this is unchanged */
@@ -37,6 +38,9 @@ bool qm__backup_label_parse(const char *text, size_t length,
                             qm_backup_label *ret, GError **error);
 /* @ret->name points into @text. */
 bool qm__listed_file_parse(const char *text, qm_listed_file *ret);
+
+/* Should its data be read again before a backup at @now_us builds on it? */
+bool qm__backup_label_is_due(const qm_backup_label *label, int64_t now_us);
 
 void qm__backup_label_clear(qm_backup_label *label);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_backup_label, qm__backup_label_clear)

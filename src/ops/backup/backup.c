@@ -3,8 +3,9 @@
 /*
  * Every chain of virtnbdbackup has the same checkpoint names, so an increment
  * is made only if the VM has the very checkpoints that the chain ends with.  In
- * any doubt a new chain begins.  Nothing is deleted unless all that the newest
- * backup needs has just been read.
+ * any doubt a new chain begins.  New files are read back, and so is the chain
+ * when it is due.  Nothing is deleted unless all that the newest backup needs
+ * has just been read.
  */
 #include "config.h"
 #include <uuid/uuid.h>
@@ -146,6 +147,7 @@ add_point(backup *b, const char *chain, unsigned number)
                                                  : QM_POINT_STREAM);
 
     p->label = (qm_backup_label){.time_us = b->began_us,
+                                 .verified_us = b->began_us,
                                  .uuid = g_strdup(b->uuid),
                                  .definition = g_strdup(b->session.definition),
                                  .stamp = g_strdup(b->stamp)};
@@ -197,8 +199,11 @@ plan(backup *b, GError **error)
         return plan_full(b, error);
     expired = qm__retention_expired(b->points, b->uuid, &b->request->keep);
     if (b->request->dry_run ||
-        !(b->request->verify || b->result->unchanged || expired->len > 0))
+        !(b->request->verify || b->result->unchanged || expired->len > 0 ||
+          qm__backup_label_is_due(&last->label, b->began_us))) {
+        from_end(b, 0)->label.verified_us = last->label.verified_us;
         return true;
+    }
     return qm__point_check(&reader, last, error) &&
            (last->damage == NULL ||
             (plan_full(b, error) && check_chain(b, &reader, last->dir, error)));

@@ -14,7 +14,7 @@ typedef struct {
     const char *vm;
     const char *dir; /* absolute; NULL: only forget the last backup */
     bool full, no_compress, dry_run;
-    bool verify; /* read the chain before extending it */
+    bool verify; /* read the chain even if it is not due */
     bool
         new_destination; /* accept @dir, whatever earlier backups found there */
     qm_retention keep;
