@@ -392,8 +392,7 @@ static const qm_parameter parameters[] = {
          "settings that QEMU implements (an error_policy other than stop, "
          "iotune, encryption and so on); other disks use nbd. "
          "With vhost-user, libvirt cannot take snapshots or backups "
-         "of the disk, storage errors reach the guest instead of pausing it "
-         "(if the storage is full, its I/O waits), and \"quickmig unprotect\" "
+         "of the disk, and \"quickmig unprotect\" "
          "has to reboot the VM. Takes effect at the next cold boot.",
      FLAG(guest_queues)},
     {.name = "reserve_disks",

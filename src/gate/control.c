@@ -23,6 +23,7 @@
 #define TALKERS_MAX     32
 #define ACQUIRE_DEFAULT 30000              /* ms */
 #define ACQUIRE_MAX     (24 * 3600 * 1000) /* ms */
+#define FAILING_FOR     (10 * QM_S)        /* after a request was held */
 
 typedef enum {
     WAITS_NOT,
@@ -157,6 +158,8 @@ do_status(talker *t, JsonNode *o, GError **error)
         r, "initiator", g->info.initiator != NULL ? g->info.initiator : "");
     add_number(r, "size", g->info.size);
     json_object_set_boolean_member(r, "unfenced", g->unfenced);
+    json_object_set_boolean_member(
+        r, "failing", g->held_at != 0 && qm__now() - g->held_at < FAILING_FOR);
     json_object_set_boolean_member(r, "sealed", g->sealed);
     add_number(r, "client_pid", (uint64_t) clients_pid(g));
     add_number(r, "clients", g->clients->len);

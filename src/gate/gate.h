@@ -100,9 +100,10 @@ struct gate {
     bool polling;        /* a look at the reservation is under way */
     bool asking;         /* it began after the doubt */
     qm_scsi_status loss; /* not told yet: see qm__lun_loss() */
-    bool unfenced;       /* the target knows none, and that was accepted */
-    bool measuring;      /* it is asked for its size … */
-    bool renew;          /* … and clients have to learn it */
+    int64_t held_at; /* when a failed request was last held, µs; 0: never */
+    bool unfenced;   /* the target knows none, and that was accepted */
+    bool measuring;  /* it is asked for its size … */
+    bool renew;      /* … and clients have to learn it */
     gate_paths paths;
     int64_t tick_at; /* next gate_tick(), µs */
 
@@ -210,7 +211,7 @@ request *queue_recall(void *opaque, const vhost *v, unsigned queue);
 /* Flushes once nothing that writes is in flight. */
 void queue_drain(gate *g);
 /* What found no room is tried again. */
-void queue_try_full(gate *g);
+void queue_try_held(gate *g);
 /* Does a write wait? */
 bool queue_wants_to_write(const gate *g);
 

@@ -17,7 +17,8 @@
 #include "base/log.h"
 #include "base/timeouts.h"
 
-#define SENSE_UNIT_ATTENTION 6
+#define SENSE_ILLEGAL_REQUEST 5
+#define SENSE_UNIT_ATTENTION  6
 
 static void start(gate *g, request *r);
 
@@ -79,7 +80,7 @@ policy_for(const gate *g, const request *r)
         g->state != QM_GATE_DRAINED)
         policy = GATE_PASS;
     if (policy == GATE_PASS &&
-        (g->lun == NULL || g->lost || g->doubt || g->n_orphans > 0 || r->full ||
+        (g->lun == NULL || g->lost || g->doubt || g->n_orphans > 0 || r->held ||
          g->unflushed.repeating || g->fence_reason != NULL ||
          (g->sealed && request_modifies(r))))
         policy = GATE_WAIT;
@@ -96,13 +97,13 @@ queue_wants_to_write(const gate *g)
 }
 
 void
-queue_try_full(gate *g)
+queue_try_held(gate *g)
 {
     bool any = false;
 
     for (request *r = g->waiting; r != NULL; r = r->next) {
-        any |= r->full;
-        r->full = false;
+        any |= r->held;
+        r->held = false;
     }
     if (any)
         queue_pump(g);
@@ -292,14 +293,6 @@ keep_written(gate *g, request *r)
         unflushed_keep(g, r);
 }
 
-/* QEMU pauses a guest whose storage is full.  One whose own queue is served it
- * cannot: the request waits instead. */
-static bool
-waits_for_room(const request *r)
-{
-    return r->answer != NULL && r->error == NBD_ENOSPC;
-}
-
 /* All of its commands came back. */
 static void
 finish(gate *g, request *r)
@@ -322,9 +315,9 @@ finish(gate *g, request *r)
     } else if (wants_flush_next(g, r)) {
         r->flushing = true;
         resend(g, r);
-    } else if (waits_for_room(r)) {
+    } else if (r->held) {
         count(g, r);
-        r->full = true;
+        g->held_at = qm__now();
         wait_again(g, r);
     } else {
         if (request_modifies(r))
@@ -390,6 +383,7 @@ queue_op(const request *r)
 static void
 failed(gate *g, request *r, const qm_scsi_status *status)
 {
+    bool may_pass = status->key != SENSE_ILLEGAL_REQUEST;
     g_autofree char *why = NULL;
 
     if (queue_op(r) == QM_LUN_FLUSH) {
@@ -397,8 +391,12 @@ failed(gate *g, request *r, const qm_scsi_status *status)
             r->repaired = r->lost = g->lost = true;
             return;
         }
-        g->unflushed.hopeless = false; /* told now */
+        may_pass &= unflushed_flush_failed(g, status);
+        r->repaired = false;
     }
+    /* QEMU pauses a guest whose request fails.  One whose own queue is served
+     * it cannot: the request waits instead. */
+    r->held = r->answer != NULL && may_pass;
     r->error = status->result == QM_SCSI_NO_SPACE ? NBD_ENOSPC : NBD_EIO;
     why = g_strdup_printf(
         "%s of %u bytes at %" G_GUINT64_FORMAT

@@ -62,7 +62,7 @@ struct request {
     bool repaired;        /* a flush: failed once, and all was written again */
     uint64_t covers;      /* a flush: see unflushed_covered() */
     bool again;           /* shared a command that failed: again, alone */
-    bool full;            /* found no room on the storage: waits for a while */
+    bool held;            /* has failed: waits for a while, and is repeated */
     bool flushing;        /* the flush that stands in for FUA is under way */
 };
 

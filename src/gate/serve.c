@@ -91,7 +91,7 @@ tick(gate *g)
         qm__lun_ping(g->lun);
     }
     paths_tend(g);
-    queue_try_full(g);
+    queue_try_held(g);
     /* The helper ends by itself at the limit, unless something hangs it. */
     if (g->state == QM_GATE_RECONNECTING &&
         qm__now() > g->give_up_at + HANG_MARGIN)

@@ -92,6 +92,19 @@ unflushed_can_repair(const gate *g, const qm_scsi_status *status)
            status->key != SENSE_ILLEGAL_REQUEST;
 }
 
+/* A flush that is repeated must not succeed before the kept writes have. */
+bool
+unflushed_flush_failed(gate *g, const qm_scsi_status *status)
+{
+    unflushed *u = &g->unflushed;
+    bool complete = !u->dropped;
+
+    u->hopeless = u->dropped = false;
+    if (unflushed_can_repair(g, status))
+        qm__lun_set_loss(g->lun, status);
+    return complete;
+}
+
 /* The guest's next flush tells it. */
 static void
 lose(gate *g, const qm_scsi_status *status)
@@ -116,6 +129,7 @@ own_flush_ended(void *opaque, const qm_scsi_status *status)
         u->failed = g->lost = true;
     } else {
         lose(g, status);
+        u->dropped = true;
         unflushed_flushed(g, u->covers); /* not kept for ever */
     }
 }
@@ -245,7 +259,7 @@ unflushed_tend(gate *g)
     /* Of something that was flushed: it is not here any more. */
     if (u->first == NULL && g->lun != NULL &&
         qm__lun_loss(g->lun).result != QM_SCSI_GOOD)
-        u->hopeless = true;
+        u->hopeless = u->dropped = true;
     if (u->bytes >= FLUSH_AT && !u->flushing && !u->repeating &&
         !is_interrupted(g)) {
         u->covers = u->number;

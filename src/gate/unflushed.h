@@ -28,6 +28,7 @@ typedef struct {
     uint64_t covers;       /* … which ends these */
     bool failed;           /* it has failed, and all was written again */
     bool hopeless; /* some is lost for good: the next flush has to fail */
+    bool dropped;  /* … and is not kept any more */
     /* After a reconnect: */
     bool repeating;    /* everything else waits */
     bool repeated;     /* … until the loop has seen this */
@@ -51,6 +52,8 @@ void unflushed_flushed(struct gate *g, uint64_t covered);
 void unflushed_repeat(struct gate *g);
 /* A flush has failed: may writing it all again help? */
 bool unflushed_can_repair(const struct gate *g, const qm_scsi_status *status);
+/* It has not helped.  False: a retry could not bring back what was lost. */
+bool unflushed_flush_failed(struct gate *g, const qm_scsi_status *status);
 /* Commands of its own are out. */
 bool unflushed_busy(const struct gate *g);
 /* Another generation of the VM: what was written in the last one is none of its

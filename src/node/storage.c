@@ -49,7 +49,7 @@ word_of(const qm_gate_status *s)
 {
     if (s->state == QM_GATE_FENCED)
         return QM_STORAGE_FENCED;
-    if (s->state == QM_GATE_RECONNECTING)
+    if (s->state == QM_GATE_RECONNECTING || s->failing)
         return QM_STORAGE_RECONNECTING;
     /* Others last as long as a move takes. */
     return s->unfenced ? QM_STORAGE_UNFENCED : QM_STORAGE_OPEN;

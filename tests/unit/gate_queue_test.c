@@ -525,7 +525,7 @@ on_answer(request *r, uint32_t error)
 
 /* A guest whose own queue is served: nobody could pause it. */
 static void
-waits_for_room(void **state)
+failed_requests_wait(void **state)
 {
     fixture f;
     request *r;
@@ -542,9 +542,9 @@ waits_for_room(void **state)
     end(take(), QM_SCSI_NO_SPACE, 7, 0x2707);
     queue_pump(f.g);
     assert_int_equal(commands->len, 0); /* not at once */
-    queue_try_full(f.g);
-    end(take(), QM_SCSI_NO_SPACE, 7, 0x2707);
-    queue_try_full(f.g);
+    queue_try_held(f.g);
+    end(take(), QM_SCSI_ERROR, 3, 0x0C00);
+    queue_try_held(f.g);
     assert_int_equal(answers, 0);
     end(take(), QM_SCSI_GOOD, 0, 0);
     assert_int_equal(answers, 1);
@@ -576,7 +576,7 @@ main(void)
         cmocka_unit_test(discards_and_zeroes),
         cmocka_unit_test(fast_or_not_at_all),
         cmocka_unit_test(no_space),
-        cmocka_unit_test(waits_for_room),
+        cmocka_unit_test(failed_requests_wait),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -342,7 +342,7 @@ drained_nothing_is_written(void **state)
     hear(&f, 1);
     gate_drain_ended(f.g);
     assert_int_equal(f.g->state, QM_GATE_DRAINED);
-    queue_try_full(f.g);
+    queue_try_held(f.g);
     assert_int_equal(t.commands.length, 0);
     CHECK_OK(gate_open(f.g, &err));
     assert_int_equal(t.commands.length, 1);

@@ -197,6 +197,13 @@ a_failed_flush_is_repaired_once(void **state)
     assert_int_equal(g_array_index(commands, sent, 0).op, QM_LUN_FLUSH);
     end(take(), QM_SCSI_ERROR, 3, 0x0C02);
     expect_reply(&f, 2, NBD_EIO, 0);
+    /* QEMU repeats the flush, which must not succeed without the write. */
+    assert_int_equal(loss.ascq, 0x0C02);
+    ask(&f, NBD_CMD_FLUSH, 3, 0, 0, false);
+    end(take(), loss.result, loss.key, loss.ascq); /* as the LUN does */
+    expect_silence(&f);
+    taken_again(&f);
+    expect_write(1, 0);
     finish(&f);
 }
 

@@ -253,6 +253,8 @@ qm__gate_get_status(const uint8_t *uuid, const char *disk, int64_t deadline,
         .flush_us = number(o, "flush_us"),
         .unfenced =
             json_object_get_boolean_member_with_default(o, "unfenced", FALSE),
+        .failing =
+            json_object_get_boolean_member_with_default(o, "failing", FALSE),
         .size = number(o, "size"),
         .vhost = json_object_get_boolean_member_with_default(o, "vhost", FALSE),
     };

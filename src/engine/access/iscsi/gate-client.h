@@ -82,6 +82,7 @@ typedef struct {
     uint64_t reads, writes, flushes, errors; /* requests that ended */
     uint64_t read_us, write_us, flush_us;    /* that they took, summed */
     bool unfenced;     /* the target knows no reservations */
+    bool failing;      /* it repeats failed requests of the guest's queues */
     char serial[64];   /* of the LUN; "" unknown */
     uint64_t size;     /* of the LUN, bytes */
     char lun[512];     /* what it serves, iscsi://portal/iqn/lun */
