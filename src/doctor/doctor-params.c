@@ -16,7 +16,7 @@ cli_check_storage_loss(cli_examination *x, const qm_vm_report *vm)
         for (char **line = vm->sources->deferred; *line != NULL; line++)
             cli_find(x, CLI_WARNING, id,
                      g_strdup_printf("%s is pending, so the guest may see I/O "
-                                     "errors after a file server outage",
+                                     "errors",
                                      *line),
                      g_strdup_printf("quickmig move %s   # applies it", id));
 }

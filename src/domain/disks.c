@@ -244,6 +244,8 @@ read_settings(qm_disk *d, xmlNode *node)
     d->direct_io = qm__walk_has(driver, "cache", "none") ||
                    qm__walk_has(driver, "cache", "directsync");
     d->ignores_flush = qm__walk_has(driver, "cache", "unsafe");
+    d->caches_writes =
+        d->ignores_flush || qm__walk_has(driver, "cache", "writeback");
     d->merging = qm__walk_has(mirror, "job", "active-commit");
     if (mirror != NULL)
         d->mirror = qm__walk_has(mirror, "ready", "yes") ? QM_MIRROR_READY

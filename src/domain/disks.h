@@ -76,6 +76,7 @@ typedef struct qm_disk {
     bool optional;                 /* libvirt starts without it */
     bool discard;                  /* the guest may give blocks back */
     bool direct_io, ignores_flush; /* by its cache mode */
+    bool caches_writes;            /* by one that the XML states */
     qm_mirror mirror;
     bool merging; /* the layer below may take its place at any moment */
 

@@ -26,6 +26,7 @@
 #include "engine/outage/libvirt-outage.h"
 #include "engine/access/iscsi/reserved.h"
 #include "virt/virt-open.h"
+#include "virt/stall.h"
 #include "virt/summary-cache.h"
 #include "node.h"
 #include "publish-health.h"
@@ -44,7 +45,8 @@
 /* The last change of a VM that this process has seen. */
 typedef struct {
     char summary[65];
-    int64_t retry; /* when its monitor may be run again */
+    int64_t retry;  /* when its monitor may be run again */
+    int64_t resume; /* when it is run for a paused guest; 0: none is */
 } sighting;
 
 static volatile sig_atomic_t woken; /* by an event of libvirt's */
@@ -132,6 +134,21 @@ is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
     return true;
 }
 
+/* Pacemaker may run its monitor rarely, or never. */
+static bool
+is_resume_due(const qm_local *note, sighting *last)
+{
+    bool paused =
+        qm__stall_get(note->uuid, note->generation, NULL) == QM_GUEST_IO_ERROR;
+    bool due = paused && last->resume != 0 && qm__passed(last->resume);
+
+    if (!paused)
+        last->resume = 0;
+    else if (due || last->resume == 0)
+        last->resume = qm__deadline_in(RETRY);
+    return due;
+}
+
 /* @gates: look at them, too, and add its health to @health. */
 static void
 look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
@@ -155,7 +172,8 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
         /* A disk that another node has taken makes this guest a stale one. */
         if (!qm__reserved_hold(uuid, qm__deadline_in(LOOK), NULL))
             look_closely(note.resource, uuid, true);
-        else if (is_due(domain, uuid, g_hash_table_lookup(known, id)))
+        else if (is_resume_due(&note, g_hash_table_lookup(known, id)) ||
+                 is_due(domain, uuid, g_hash_table_lookup(known, id)))
             look_closely(note.resource, uuid, false);
     }
 }

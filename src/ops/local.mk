@@ -204,6 +204,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/plan/reboots.h \
 	src/ops/protect/interrupted.c \
 	src/ops/protect/interrupted.h \
+	src/ops/protect/new-qemu.c \
+	src/ops/protect/new-qemu.h \
 	src/ops/protect/previous-params.c \
 	src/ops/protect/previous-params.h \
 	src/ops/protect/protect-anywhere.c \

@@ -1,38 +1,32 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
+/*
+ * A request can be retried only if nothing that the guest saw completed has
+ * failed with it.  So a disk gets an error policy together with cache='none'.
+ */
 #include "config.h"
-#include "base/mounts.h"
+#include <errno.h>
+#include <fcntl.h>
+#include "base/share.h"
+#include "base/strv.h"
 #include "disk-host.h"
 #include "domain/edit/error-policy.h"
 #include "remote-disks.h"
-#include "storage/nfs-mount.h"
 #include "vm-busy.h"
 #include "vm-internal.h"
 #include "vm-room.h"
 
-/* A deleted ISO image must not pause a guest.  Gives a volume its path. */
+/* A deleted ISO image must not pause a guest, nor a conflict between the
+ * reservations of a guest cluster.  libvirt rejects a policy for a disk that
+ * another process serves. */
 static bool
-is_remote(const qm_disk_host *host, qm_disk *d)
+may_pause(const qm_disk *d)
 {
-    g_autoptr(qm_mount) mount = NULL;
-
-    if (!d->drive && !d->device && qm__disk_resolve(d, host, NULL) &&
-        d->path != NULL)
-        mount = qm__remote_mount(d->path);
-    return mount != NULL;
+    return !d->drive && !(d->passthrough && d->shareable) &&
+           (d->local || d->pool != NULL || d->protocol != NULL);
 }
 
-static bool
-is_on_nfs(char *path)
-{
-    g_autoptr(GPtrArray) paths = g_ptr_array_new(), mounts = NULL;
-
-    g_ptr_array_add(paths, path);
-    mounts = qm__nfs_mounts(paths);
-    return mounts->len > 0;
-}
-
-/* Those on a shared file system. */
+/* Those that may pause the guest.  Gives volumes their paths. */
 static bool
 find_disks(const char *xml, const char *uri, int64_t deadline, GPtrArray **ret,
            GError **error)
@@ -42,14 +36,63 @@ find_disks(const char *xml, const char *uri, int64_t deadline, GPtrArray **ret,
     if (!qm__disks_parse(xml, ret, error))
         return false;
     for (guint i = (*ret)->len; i-- > 0;)
-        if (!is_remote(&host, (*ret)->pdata[i]))
+        if (may_pause((*ret)->pdata[i]))
+            (void) qm__disk_resolve((*ret)->pdata[i], &host,
+                                    NULL); /* no path */
+        else
             g_ptr_array_remove_index(*ret, i);
     return true;
 }
 
+/* A file server is not asked: all support it, and an open could wait for the
+ * delegation of a failed node. */
+static bool
+refuses_direct_io(const char *path, int64_t deadline)
+{
+    g_autoptr(qm_mount) mount = qm__remote_mount(path);
+    g_autoptr(qm_share) share = NULL;
+    int fd;
+
+    if (mount != NULL && mount->kind == QM_FS_SHARED)
+        return false;
+    share = qm__share_new(path, deadline);
+    fd = qm__share_openat(share, AT_FDCWD, path,
+                          O_RDONLY | O_NONBLOCK | O_DIRECT, 0);
+    if (fd < 0)
+        return errno == EINVAL;
+    (void) qm__share_close(share, fd); /* nothing was written */
+    return false;
+}
+
+/* A gate, which QEMU reaches through a socket, has no cache on the way. */
+static bool
+is_on_server(const qm_disk *d)
+{
+    return d->protocol != NULL && (d->host == NULL || d->host[0] != '/');
+}
+
+static bool
+bypasses_cache(const qm_disk *d, int64_t deadline)
+{
+    if (d->direct_io || (d->protocol != NULL && !is_on_server(d)))
+        return false;
+    for (const qm_disk *layer = d; layer != NULL; layer = layer->backing)
+        if (layer->path != NULL && !layer->device &&
+            refuses_direct_io(layer->path, deadline))
+            return false;
+    return true;
+}
+
+/* A client library reports a write that failed in its cache to one flush only.
+ * A retry would hide the loss from the guest. */
+static bool
+hides_lost_writes(const qm_disk *d)
+{
+    return is_on_server(d) && d->writable && d->caches_writes;
+}
+
 char *
-qm__remote_disks_pause_on_error(const char *uri, const char *xml,
-                                int64_t deadline)
+qm__disks_pause_on_error(const char *uri, const char *xml, int64_t deadline)
 {
     g_autoptr(GPtrArray) disks = NULL;
     char *changed = NULL;
@@ -57,17 +100,19 @@ qm__remote_disks_pause_on_error(const char *uri, const char *xml,
     if (!find_disks(xml, uri, deadline, &disks, NULL))
         return NULL; /* libvirt will report it */
     QM_EACH_IN (const qm_disk, d, disks) {
-        g_autofree char *last = changed;
+        g_autofree char *last = NULL;
 
-        /* Other file systems may not support O_DIRECT. */
+        if (hides_lost_writes(d))
+            continue;
+        last = changed;
         changed = qm__disk_pause_on_error(last != NULL ? last : xml, d->target,
-                                          is_on_nfs(d->path));
+                                          bypasses_cache(d, deadline));
     }
     return changed;
 }
 
 GStrv
-qm__remote_disks_deferred(const char *uri, const char *xml, int64_t deadline)
+qm__disks_deferred(const char *uri, const char *xml, int64_t deadline)
 {
     g_autoptr(GStrvBuilder) lines = g_strv_builder_new();
     g_autoptr(GPtrArray) disks = NULL;
@@ -76,7 +121,10 @@ qm__remote_disks_deferred(const char *uri, const char *xml, int64_t deadline)
         return g_strv_builder_end(lines);
     QM_EACH_IN (const qm_disk, d, disks) {
         g_autofree char *line =
-            qm__disk_missing_policies(xml, d->target, is_on_nfs(d->path));
+            d->writable && !hides_lost_writes(d)
+                ? qm__disk_missing_policies(xml, d->target,
+                                            bypasses_cache(d, deadline))
+                : NULL;
 
         if (line != NULL)
             g_strv_builder_add(lines, line);
@@ -91,7 +139,6 @@ qm__vm_remote_disks(qm_vm *vm, int64_t deadline, qm_remote_disks *ret,
     g_autofree char *xml = NULL, *names = NULL;
     g_autoptr(GPtrArray) disks = NULL;
     g_auto(GStrv) failed = NULL;
-    guint n_failed = 0;
 
     if (!qm__vm_failed_disks(vm, deadline, &names, error) ||
         !qm__vm_live_xml(vm, deadline, &xml, error) ||
@@ -100,19 +147,26 @@ qm__vm_remote_disks(qm_vm *vm, int64_t deadline, qm_remote_disks *ret,
     failed = g_strsplit(names != NULL ? names : "", ", ", 0);
     *ret = (qm_remote_disks){0};
     QM_EACH_IN (const qm_disk, d, disks) {
-        n_failed += g_strv_contains((const char *const *) failed, d->target);
-        ret->cached |= d->writable && !d->direct_io;
+        g_autoptr(qm_mount) mount =
+            d->path != NULL && !d->device ? qm__remote_mount(d->path) : NULL;
+        bool cached = d->path != NULL && d->writable && !d->direct_io;
+
+        ret->lost_writes |= cached && qm__strv_has(failed, d->target);
+        if (mount == NULL)
+            continue;
+        ret->failed |= qm__strv_has(failed, d->target);
+        ret->cached |= cached;
         ret->unflushed |= d->writable && d->ignores_flush;
     }
-    ret->failed = n_failed > 0 && n_failed == g_strv_length(failed);
+    ret->lost_writes |= ret->failed && ret->cached;
     return true;
 }
 
 bool
-qm__vm_waits_for_server(qm_vm *vm, int64_t deadline)
+qm__vm_can_retry(qm_vm *vm, int64_t deadline)
 {
     qm_remote_disks disks;
 
-    return qm__vm_remote_disks(vm, deadline, &disks, NULL) && disks.failed &&
-           !disks.cached;
+    return !qm__vm_remote_disks(vm, deadline, &disks, NULL) ||
+           !disks.lost_writes;
 }

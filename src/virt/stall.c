@@ -11,6 +11,7 @@
 #include "base/runtime.h"
 #include "health.h"
 #include "stall.h"
+#include "vm.h"
 
 #define NOTE "stall"
 
@@ -28,14 +29,17 @@ qm__stall_set(const uint8_t *uuid, uint64_t generation, qm_guest_health kind,
     return true;
 }
 
-/* A guest needs time to catch up, so its health checks get a grace period. */
+/* A guest needs time to catch up, so its health checks get a grace period.
+ * Somebody else may have resumed it. */
 void
 qm__stall_clear(const uint8_t *uuid)
 {
     g_autofree char *path = qm__vm_path(uuid, NOTE);
 
-    if (unlink(path) == 0)
-        qm__health_record_reset(uuid);
+    if (unlink(path) != 0)
+        return;
+    qm__health_record_reset(uuid);
+    qm__clock_falls_behind(uuid);
 }
 
 qm_guest_health

@@ -8,6 +8,8 @@
  */
 #include "health-report.h"
 
+#define QM_STALL_IO_ERROR "paused: I/O error on a disk"
+
 /* @kind: QM_GUEST_IO_ERROR or QM_GUEST_NO_STORAGE.  @text: "paused: no space
  * for vda".  Needs no lock.  Returns whether that is new. */
 bool qm__stall_set(const uint8_t *uuid, uint64_t generation,

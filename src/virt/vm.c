@@ -357,9 +357,19 @@ qm__vm_suspend(qm_vm *vm, int64_t deadline, GError **error)
     return qm__vm_call(vm, &op_suspend, NULL, deadline, NULL, NULL, error);
 }
 
+void
+qm__clock_falls_behind(const uint8_t *uuid)
+{
+    g_autofree char *dir = qm__vm_path(uuid, NULL);
+
+    if (g_file_test(dir, G_FILE_TEST_IS_DIR)) /* no resume fails for it */
+        (void) qm__note_stamp(uuid, QM_NOTE_CLOCK, NULL);
+}
+
 bool
 qm__vm_resume(qm_vm *vm, int64_t deadline, GError **error)
 {
+    qm__clock_falls_behind(vm->uuid);
     return qm__vm_call(vm, &op_resume, NULL, deadline, NULL, NULL, error);
 }
 

@@ -49,7 +49,11 @@ bool qm__vm_get_state(qm_vm *vm, int64_t deadline, qm_vm_state *ret_state,
 bool qm__vm_create(qm_vm *vm, const char *xml, bool paused, int64_t deadline,
                    GError **error);
 bool qm__vm_suspend(qm_vm *vm, int64_t deadline, GError **error);
+/* Leaves the note QM_NOTE_CLOCK, if the VM is one of this node's. */
 bool qm__vm_resume(qm_vm *vm, int64_t deadline, GError **error);
+/* The guest has been paused, and its clock has not been set since. */
+#define QM_NOTE_CLOCK "clock"
+void qm__clock_falls_behind(const uint8_t *uuid);
 /* Destroys, also a QEMU that libvirt does not know, and waits until it is
  * gone.  No domain: true. */
 bool qm__vm_destroy(qm_vm *vm, qm_kill_reason reason, int64_t deadline,

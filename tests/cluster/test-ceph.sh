@@ -48,7 +48,8 @@ protect_it() {
     vm_remember web
     guide_shows n1 ceph "quickmig pool add"
     guide_shows n1 ceph "quickmig protect"
-    says "without a pause"
+    [[ $(on n1 virsh dumpxml web) == *"cache='none' error_policy='stop'"* ]] ||
+        die "errors do not pause it"
     guide n1 ceph "quickmig status"
     says "vda rbd "
     is_false grep UNFENCED <<<"$OUT" || die "$OUT"

@@ -1,12 +1,12 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: cluster/pool and cluster/ceph protect a guest in place, too
+# all: the protect of cluster/pool and cluster/ceph adopts a guest in place, too
 # timeout: 900
 #
-# A guest on a shared file keeps its QEMU through protect and unprotect.  Its first
-# migration never runs it while libvirt has given its file to root.  The vault is a
-# LUN, so no file lock makes the destination wait.
+# A guest on a shared file that has an error policy keeps its QEMU through protect and
+# unprotect.  Its first migration never runs it while libvirt has given its file to root.
+# The vault is a LUN, so no file lock makes the destination wait.
 #
 # Arguments: the steps to run.
 set -euo pipefail
@@ -48,7 +48,7 @@ protect() { # [OPTION...]
 }
 
 boot_plain() { # [OPTION...] of vm-xml
-    lab vm-xml web --disk-file "$SHARED/web.img" --memory 96 --fill 8 --live-safe "$@" \
+    lab vm-xml web --disk-file "$SHARED/web.img" --memory 96 --fill 8 --live-safe --pauses "$@" \
         >"$QM_LAB_DIR/shared/web.xml"
     boot_xml
 }
@@ -92,8 +92,6 @@ moves_with_owner() { # OWNER of the file when the source's QEMU has exited
     unharmed
     [[ $(stat -c %U "$QM_LAB_DIR/shared/web.img") != root ]] || die "root has the file"
     is_false on n1 grep web.img /proc/mounts || die "the file is still read-only on n1"
-    [[ $(vm_record web 'deferred | length') == 0 ]] || die "settings are still deferred"
-    [[ $(on n2 virsh dumpxml web) == *"error_policy='stop'"* ]] || die "no error policy"
 }
 
 # The guest was started before quickmig was installed, and has an edit pending.
@@ -104,8 +102,6 @@ step_there_and_back() {
     protect
     [[ $(on n1 virsh dumpxml --inactive web) == *quickmig:working-copy* ]] ||
         die "there is no working copy"
-    ends n2 0 quickmig status web
-    says "disk vda: error_policy='stop'"
     in_place unprotect web
     omits urn:quickmig on n1 sh -ec 'virsh dumpxml web; virsh dumpxml --inactive web' ||
         die "quickmig's marks are left"
@@ -199,7 +195,7 @@ step_block_device() {
     for node in n1 n2; do
         on $node mknod -m 600 /run/lv b "$(stat -c %Hr "$loop")" "$(stat -c %Lr "$loop")"
     done
-    lab vm-xml web --disk-file /run/lv --memory 96 --fill 8 --live-safe |
+    lab vm-xml web --disk-file /run/lv --memory 96 --fill 8 --live-safe --pauses |
         sed "s/<disk type='file'/<disk type='block'/; s|file='/run/lv'|dev='/run/lv'|" >"$xml"
     boot_xml
     protect --force

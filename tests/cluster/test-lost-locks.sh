@@ -139,7 +139,7 @@ renews() {
     recurring_monitor && log_count_exceeds "$HOST" 'locked again' "$RENEWALS"
 }
 
-# Errors do not pause such a guest, nor one that has not migrated since protect.
+# Errors do not pause such a guest.
 step_own_policy() {
     set_driver "cache='none' error_policy='report'"
     [[ $(on "$HOST" virsh dumpxml vm | grep -o "r\?error_policy='[a-z]*'") == \

@@ -65,13 +65,11 @@ node_in_standby() {
 }
 
 tutorial() {
-    local pid
-    pid=$(on n1 cat /run/libvirt/qemu/web.pid)
     vm_remember web
     guide_shows n1 tutorial "quickmig pool add"
     guide_shows n1 tutorial "quickmig protect"
     [[ $(vault_of web) == "$POOL"/web-* ]] || die "vault: $(vault_of web)"
-    [[ $(on n1 cat /run/libvirt/qemu/web.pid) == "$pid" ]] || die "protect has replaced QEMU"
+    [[ $(on n1 virsh dumpxml web) == *"error_policy='stop'"* ]] || die "errors do not pause it"
     guide n1 tutorial "quickmig move"
     guide n1 tutorial "quickmig doctor"
     [[ $(vm_node web) == n2 ]] || die "web has not moved"

@@ -349,7 +349,7 @@ set_up() {
     on n1 cibadmin --create --scope constraints --xml-text \
         '<rsc_location id="stay" rsc-pattern="^we.$" node="n2" score="-INFINITY"/>'
     # shellcheck disable=SC2046 # an option and its value
-    lab vm-xml web $(vm_disk_create web "$DISK") >"$QM_LAB_DIR/shared/web.xml"
+    lab vm-xml web $(vm_disk_create web "$DISK") ${DISK:+--pauses} >"$QM_LAB_DIR/shared/web.xml"
     VAULT=$(lab lun create web-vault 512M)
     on n1 virsh -q define "$CONFIG"
     on n1 virsh -q start web

@@ -30,10 +30,8 @@ has_limit() { # SECONDS
     [[ $(gate .reconnect_limit_s) == "$1" ]]
 }
 
-# A setting that status shows as pending counts.
 error_policy() {
-    { on "$(vm_node "$VM")" virsh dumpxml "$VM"; vm_record "$VM" 'deferred[]'; } |
-        grep -o "\<error_policy='[a-z]*'" | sort -u
+    on "$(vm_node "$VM")" virsh dumpxml "$VM" | grep -o "\<error_policy='[a-z]*'"
 }
 
 in_force_lun() {
@@ -48,6 +46,7 @@ in_force_file() {
 
 in_force_rbd() {
     echo "clients=$(rbd_clients "$VM" | wc -l)"
+    error_policy
 }
 
 expect() { # WAY
@@ -77,10 +76,6 @@ every_way() {
     ends n1 0 quickmig protect "$VM" "$@"
     VM_VAULT[$VM]=$(vault_of "$VM")
     expect protect
-    if [[ $(vm_record "$VM" 'deferred | length') != 0 ]]; then
-        grep -q 'error_policy.*is pending' <<<"$(on n1 quickmig doctor || true)" ||
-            die "doctor does not warn of the pending settings"
-    fi
     ends n1 0 quickmig move "$VM" n2
     expect "a migration"
     ends n1 0 quickmig stop "$VM"
@@ -123,7 +118,7 @@ file() {
 }
 
 image() {
-    VM=rbd EXPECTED=clients=1
+    VM=rbd EXPECTED='clients=1 error_policy=stop'
     ceph_up 1
     rbd_vm n1 rbd "${GUEST[@]}"
     ends n1 0 quickmig pool add ceph "ceph://vm@$CEPH_MON/vms"

@@ -26,7 +26,7 @@ protect_it() {
     works n1 sh -c 'virsh dumpxml --inactive --security-info web >/root/web.xml'
     works n1 quickmig vault create "$VAULT" --xml /root/web.xml
     works n1 quickmig protect web --vault "$VAULT" --json
-    answers '.in_place and .expected_pause_ms > 0 and .pause_ms > 0'
+    answers '.expected_pause_ms > 0 and .pause_ms > 0'
     settled
     same_boot n1
     ! may_write n2 || fail "n2 can write to its disk"

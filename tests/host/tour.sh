@@ -109,7 +109,7 @@ _tour_protect() {
     works n2 crm_resource --resource quickmigd --set-parameter verify_interval --parameter-value 0
     settled
     qm n1 protect web
-    answers .in_place
+    answers '.node == "n1" and (.in_place | not)'
     works n2 cibadmin --modify --xml-text '<op id="web-monitor-10s" interval="60s"/>'
     runs_on n1
 }

@@ -48,7 +48,7 @@ qm__disk_pause_on_error(const char *xml, const char *target, bool bypass_cache)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *disk = qm__xml_open_disk(xml, target, &doc), *driver;
 
-    if (disk == NULL)
+    if (disk == NULL || qm__walk_child(disk, "source") == NULL)
         return g_strdup(xml);
     driver = qm__error_policy_add(disk);
     if (bypass_cache)

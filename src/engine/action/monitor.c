@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "base/log.h"
 #include "engine/definition/copy-edits.h"
@@ -33,8 +34,9 @@
 static void
 report_pause(qm_engine *e, const char *text)
 {
-    (void) qm__stall_set(qm__engine_uuid(e), e->record.generation,
-                         QM_GUEST_IO_ERROR, text);
+    if (qm__stall_set(qm__engine_uuid(e), e->record.generation,
+                      QM_GUEST_IO_ERROR, text))
+        qm__reconcile_request();
 }
 
 /* Storage that is full is as full on every other node, and a restart costs the
@@ -59,12 +61,15 @@ waits_for_room(qm_engine *e)
     return true;
 }
 
+/* A disk whose gate has died is repaired by the stop. */
 static bool
-waits_for_files(qm_engine *e)
+waits_for_storage(qm_engine *e)
 {
-    if (!qm__files_recover(e))
+    if (!qm__disks_check(e, e->record.generation, qm__engine_call(e, e->t.end),
+                         NULL) ||
+        !qm__engine_retry_io(e))
         return false;
-    report_pause(e, "paused: I/O error on a disk file");
+    report_pause(e, QM_STALL_IO_ERROR);
     return true;
 }
 
@@ -77,7 +82,7 @@ waits_for_lock(qm_engine *e)
     g_autofree char *full = NULL;
 
     return (qm__vm_no_room(e->vm, deadline, &full, NULL) && full != NULL) ||
-           qm__vm_waits_for_server(e->vm, deadline);
+           qm__vm_can_retry(e->vm, deadline);
 }
 
 /* A migration that lost its vault may have left the guest running, and told
@@ -113,7 +118,8 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
             qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
     }
     if (row->monitor == QM_MONITOR_IO_ERROR &&
-        (locked ? waits_for_room(e) || waits_for_files(e) : waits_for_lock(e)))
+        (locked ? waits_for_room(e) || waits_for_storage(e)
+                : waits_for_lock(e)))
         return true;
     if (row->monitor == QM_MONITOR_IO_ERROR) {
         g_autofree char *why =

@@ -291,8 +291,15 @@ vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
         e, NULL); /* for a probe; the guest does without */
     if (!find_state(e, note, &state, error) || !holds_disks(e, note, error))
         return false;
-    return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&
-           note->generation != 0;
+    if (note->generation == 0)
+        return false;
+    if (!or_paused || state != QM_VM_IO_ERROR)
+        return or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING;
+    /* Its vault may be on the same storage. */
+    if (qm__stall_get(note->uuid, note->generation, NULL) == QM_GUEST_UNKNOWN)
+        (void) qm__stall_set(note->uuid, note->generation, QM_GUEST_IO_ERROR,
+                             QM_STALL_IO_ERROR);
+    return true;
 }
 
 static qm_mount *

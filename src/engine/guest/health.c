@@ -406,8 +406,11 @@ qm__engine_health(qm_engine *e, bool level_10, int64_t interval_ms,
                   GError **error)
 {
     checkup c = {.e = e, .level_10 = level_10, .interval = interval_ms * QM_MS};
-    bool ok = e->vm == NULL || !identify(&c) || check_guest(&c, error);
+    bool here = e->vm != NULL && identify(&c);
+    bool ok = !here || check_guest(&c, error);
 
+    if (here && ok)
+        qm__engine_catch_up_clock(e, c.vm.uuid);
     qm__local_clear(&c.vm);
     g_clear_error(&c.why);
     return ok;

@@ -15,4 +15,8 @@ qm_guest_health qm__engine_find_crash(qm_engine *e);
 /* For the record of a guest that is powered off; the caller frees. */
 char *qm__engine_power_off_cause(const qm_engine *e);
 
+/* pause-and-clock.c.  For a monitor: sets the clock of a guest whose agent has
+ * not answered since a pause.  Releases the VM's lock. */
+void qm__engine_catch_up_clock(qm_engine *e, const uint8_t *uuid);
+
 #endif

@@ -10,10 +10,16 @@
  * or such a start, until the guest runs again, or is gone:
  *   yes     the guest ran, or is to run, and has to be resumed
  *   paused  somebody had paused it
+ *
+ * Every resume leaves the note "clock".  Monitors set the clock while it
+ * exists.
  */
 #include "config.h"
 #include <string.h>
 #include "engine/engine-private.h"
+#include "engine/job-record.h"
+#include "health.h"
+#include "libvirt-jobs.h"
 #include "virt/agent-reply.h"
 
 #define NOTE        "resume"
@@ -137,43 +143,61 @@ qm__engine_changed(const qm_engine *e)
 /* --- the clock ----------------------------------------------------------- */
 
 static bool
-set_clock(qm_engine *e, int64_t deadline, GError **error)
+ask_agent(qm_engine *e, const uint8_t *uuid, const char *command,
+          int64_t deadline, GError **error)
 {
-    g_autofree char *command = qm__agent_set_time(g_get_real_time());
     g_autofree char *reply = NULL;
     g_autoptr(qm_vm) vm = NULL;
 
-    return qm__vm_open(e->params.hypervisor, qm__engine_uuid(e), deadline, &vm,
-                       error) &&
+    return qm__vm_open(e->params.hypervisor, uuid, deadline, &vm, error) &&
            qm__vm_agent(vm, command, deadline, &reply, error) &&
            qm__agent_read_done(reply, error);
 }
 
-/* libvirt notices a moment after the restore that the agent is there.  What
- * took long to answer was told a time that is old by now: once more. */
+/* An agent that took long to answer got a time that is old by now: once more.
+ * The note stays if the guest was paused again meanwhile. */
+static bool
+set_clock(qm_engine *e, const uint8_t *uuid, int64_t deadline, GError **error)
+{
+    g_autofree char *before = qm__note_read(uuid, QM_NOTE_CLOCK), *now = NULL;
+
+    for (int i = 0; i < 2; i++) {
+        g_autofree char *command = qm__agent_set_time(g_get_real_time());
+        int64_t late = qm__deadline_in(CLOCK_LATE);
+
+        if (!ask_agent(e, uuid, command, deadline, error))
+            return false;
+        if (!qm__passed(late))
+            break;
+    }
+    now = qm__note_read(uuid, QM_NOTE_CLOCK);
+    if (g_strcmp0(before, now) == 0)
+        qm__note_remove(uuid, QM_NOTE_CLOCK);
+    qm__engine_report(e, "clock", "set through the guest's agent");
+    return true;
+}
+
+/* libvirt notices a moment after the restore that the agent is there. */
 void
 qm__engine_correct_clock(qm_engine *e)
 {
     int64_t deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
-    bool late = false;
+    const uint8_t *uuid = qm__engine_uuid(e);
 
-    if (!qm__engine_need_xml(e, NULL) || !e->dom->has_agent)
+    if (qm__engine_need_xml(e, NULL) && !e->dom->has_agent) {
+        qm__note_remove(uuid, QM_NOTE_CLOCK);
         return;
+    }
+    qm__clock_falls_behind(uuid); /* libvirt may have resumed it */
     for (;;) {
         g_autoptr(GError) why = NULL;
-        int64_t began = qm__now();
-        bool done = set_clock(e, deadline, &why);
 
-        if (done && !late && qm__now() - began > CLOCK_LATE) {
-            late = true;
-            continue;
-        }
-        if (done || late) {
-            qm__engine_report(e, "clock", "set through the guest's agent");
+        if (set_clock(e, uuid, deadline, &why))
             return;
-        }
         if (qm__remaining(deadline) < CLOCK_AGAIN) {
-            qm__engine_report(e, "clock", "the guest's clock is behind: %s",
+            qm__engine_report(e, "clock",
+                              "the guest's clock is behind until its agent "
+                              "answers: %s",
                               why->message);
             return;
         }
@@ -186,4 +210,41 @@ qm__engine_set_clock(qm_engine *e)
 {
     if (e->start.restored && !e->record.suspended)
         qm__engine_correct_clock(e);
+    else if (!e->start.restored && !e->start.found) /* it was booted */
+        qm__note_remove(qm__engine_uuid(e), QM_NOTE_CLOCK);
+}
+
+/* Some agents set the clock, and then fail for want of hwclock.  Repeating that
+ * would disturb NTP for ever.  A frozen guest refuses only until its thaw. */
+static bool
+has_refused(qm_engine *e, const uint8_t *uuid, int64_t deadline)
+{
+    return !qm__passed(deadline) && !qm__busy_frozen(e->vm, deadline) &&
+           ask_agent(e, uuid, QM_AGENT_PING, deadline, NULL);
+}
+
+void
+qm__engine_catch_up_clock(qm_engine *e, const uint8_t *uuid)
+{
+    int64_t deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
+    g_autofree char *note = qm__note_read(uuid, QM_NOTE_CLOCK);
+    g_autofree char *lock = qm__slot_path(uuid, QM_SLOT_GUEST);
+    g_autoptr(GError) why = NULL;
+
+    if (note == NULL)
+        return;
+    g_clear_pointer(&e->lock, qm__lock_release); /* the agent may hang */
+    if (qm__lock_is_held(lock))
+        return;
+    if (!ask_agent(e, uuid, QM_AGENT_PING, deadline, &why)) {
+        if (why->code == QM_ERROR_UNSUPPORTED) /* it has no channel */
+            qm__note_remove(uuid, QM_NOTE_CLOCK);
+        return;
+    }
+    deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
+    if (set_clock(e, uuid, deadline, &why) || !has_refused(e, uuid, deadline))
+        return;
+    qm__note_remove(uuid, QM_NOTE_CLOCK);
+    qm__engine_report(e, "clock", "the guest's agent refuses to set it: %s",
+                      why->message);
 }

@@ -12,6 +12,7 @@
 #include "engine/engine-private.h"
 #include "lost-disks.h"
 #include "share-outage.h"
+#include "virt/stall.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-ping.h"
 #include "engine/access/iscsi/gate-client.h"
@@ -102,9 +103,24 @@ device_hangs(const qm_disk *layer)
     return !qm__disk_ping(layer, &host, NULL);
 }
 
-/* Of block devices, and the disks to which QEMU connects itself. */
+/* Only the test that the other nodes pass can show that they are better off: a
+ * LUN that rejects writes does so on every node. */
+static bool
+is_unreadable(const qm_disk *layer)
+{
+    qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(ANSWER_TIME));
+    g_autoptr(qm_open_disk) disk = NULL;
+    uint8_t block[QM_DISK_BLOCK];
+
+    return !qm__disk_open(layer, &host, false, &disk, NULL) ||
+           (disk->readable &&
+            !qm__disk_read(disk, 0, block, sizeof block, NULL));
+}
+
+/* Of block devices, and the disks to which QEMU connects itself.  @paused: by
+ * an I/O error. */
 static qm_loss
-connections_loss(const uint8_t *uuid, bool *ret_any)
+connections_loss(const uint8_t *uuid, bool paused, bool *ret_any)
 {
     int64_t deadline = qm__deadline_in(ANSWER_TIME);
     g_autoptr(GPtrArray) layers = NULL;
@@ -121,7 +137,8 @@ connections_loss(const uint8_t *uuid, bool *ret_any)
         bool fenceable = qm__disk_type(layer)->check_fencing != NULL;
 
         *ret_any |= device || fenceable;
-        if (device && device_hangs(layer))
+        if ((device && device_hangs(layer)) ||
+            (paused && layer->path != NULL && is_unreadable(layer)))
             return QM_LOSS_UNFENCED;
         if (fenceable && loss == QM_LOSS_NONE && hangs(vm, layer))
             loss = QM_LOSS_FENCEABLE;
@@ -141,6 +158,9 @@ qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent)
     if (vm->generation == 0)
         return loss != QM_LOSS_NONE ? QM_LOSS_UNFENCED : loss;
     if (loss != QM_LOSS_UNFENCED)
-        other = connections_loss(vm->uuid, ret_silent);
+        other = connections_loss(
+            vm->uuid,
+            qm__stall_get(vm->uuid, vm->generation, NULL) == QM_GUEST_IO_ERROR,
+            ret_silent);
     return MAX(loss, other);
 }

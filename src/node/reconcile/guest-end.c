@@ -3,9 +3,10 @@
 /*
  * A VM is reported only when it surely ended by itself: this node's note says
  * that it was started here, no action works on it (its lock is free), and
- * libvirt, asked anew, has no such domain or one that a failed disk paused.
- * The next monitor would find the same.  Only that its guest has shut itself
- * down nobody else hears: such a VM may be one that is to stay off.
+ * libvirt, asked anew, has no such domain or one that cannot retry a
+ * failed request.  The next monitor would find the same.  Only that its guest
+ * has shut itself down nobody else hears: such a VM may be one that is to stay
+ * off.
  *
  * A VM that somebody migrated with libvirt has not ended.  A restart would be a
  * second copy, so Pacemaker is made to probe for it, and its new node adopts
@@ -16,6 +17,7 @@
 #include "base/runtime.h"
 #include "base/strv.h"
 #include "base/timeouts.h"
+#include "engine/access/iscsi/gate-client.h"
 #include "engine/action/postpone.h"
 #include "engine/engine.h"
 #include "engine/local.h"
@@ -25,6 +27,7 @@
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
 #include "virt/remote-disks.h"
+#include "virt/stall.h"
 #include "virt/vm-room.h"
 #include "engine/job-record.h"
 
@@ -32,29 +35,47 @@
 #define MONITOR_ENDS (2 * QM_S)
 #define CALL_LIMIT   (5 * QM_S)
 
-/* Its monitors let it go on when there is room. */
 static bool
-waits_for_room(qm_vm *vm)
+has_dead_gate(const qm_local *note)
 {
-    g_autofree char *disks = NULL;
+    for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++) {
+        qm_gate_status status;
 
-    return qm__vm_no_room(vm, qm__deadline_in(CALL_LIMIT), &disks, NULL) &&
-           disks != NULL;
+        if (!qm__gate_get_status(note->uuid, *disk, qm__deadline_in(CALL_LIMIT),
+                                 &status, NULL))
+            return true;
+    }
+    return false;
+}
+
+/* Its monitors resume it when the storage works again. */
+static bool
+waits_for_storage(qm_vm *vm, const qm_local *note)
+{
+    g_autofree char *full = NULL;
+
+    if (qm__vm_no_room(vm, qm__deadline_in(CALL_LIMIT), &full, NULL) &&
+        full == NULL &&
+        (has_dead_gate(note) ||
+         !qm__vm_can_retry(vm, qm__deadline_in(CALL_LIMIT))))
+        return false;
+    if (qm__stall_get(note->uuid, note->generation, NULL) == QM_GUEST_UNKNOWN)
+        (void) qm__stall_set(note->uuid, note->generation, QM_GUEST_IO_ERROR,
+                             QM_STALL_IO_ERROR);
+    return true;
 }
 
 /* libvirt's answer, not the event's word. */
 static bool
-has_ended(const uint8_t *uuid, const char **ret_how)
+has_ended(const qm_local *note, const char **ret_how)
 {
     g_autoptr(qm_vm) vm = NULL;
     qm_vm_state state;
 
-    if (!qm__vm_open(qm__config_params(NULL)->hypervisor, uuid,
+    if (!qm__vm_open(qm__config_params(NULL)->hypervisor, note->uuid,
                      qm__deadline_in(CALL_LIMIT), &vm, NULL) ||
         !qm__vm_get_state(vm, qm__deadline_in(CALL_LIMIT), &state, NULL) ||
-        (state == QM_VM_IO_ERROR &&
-         (waits_for_room(vm) ||
-          qm__vm_waits_for_server(vm, qm__deadline_in(CALL_LIMIT)))))
+        (state == QM_VM_IO_ERROR && waits_for_storage(vm, note)))
         return false;
     *ret_how = state == QM_VM_NONE ? "has ended" : "is paused: a disk failed";
     return state == QM_VM_NONE || state == QM_VM_IO_ERROR;
@@ -106,8 +127,7 @@ report_if_lost(const char *self, qm_ending ending, const qm_local *note)
     if (qm__strv_has(postponed, note->resource))
         return; /* the reconciler has it probed, or its monitor finds it */
     if (!qm__lock_take(path, "looking for its end", until, &lock, &why) ||
-        !is_still_noted(note->uuid, note->generation) ||
-        !has_ended(note->uuid, &how))
+        !is_still_noted(note->uuid, note->generation) || !has_ended(note, &how))
         return;
     /* After unprotect's probe, a report would get libvirt's guest stopped. */
     if (!qm__lock_take(handover, "reporting its end", 0, &no_handover, NULL))

@@ -74,8 +74,8 @@ is_suspect(const qm_local *note, bool any_outage)
         any_outage ? qm__outage_of_guest(note->uuid) : NULL;
 
     return hung != NULL || (any_outage && qm__guest_is_in_transit(note)) ||
-           qm__stall_get(note->uuid, note->generation, NULL) ==
-               QM_GUEST_NO_STORAGE ||
+           qm__stall_get(note->uuid, note->generation, NULL) !=
+               QM_GUEST_UNKNOWN ||
            qm__known_loss(note) != QM_LOSS_NONE;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A guest gets a new QEMU only for what cannot wait until its next migration:
+ * A guest is saved only for what cannot wait until the cluster can migrate it:
  * gates, and a TPM whose state libvirt would delete.
  */
 #include "config.h"
@@ -74,11 +74,34 @@ qm__handover_plan(const qm_op_context *ctx, const qm_handover_guest *g,
     return true;
 }
 
+void
+qm__handover_plan_new_qemu(const qm_op_context *ctx, const qm_handover_guest *g,
+                           bool migrates, qm_handover_plan *plan)
+{
+    plan->new_qemu = migrates ? QM_NEW_QEMU_BY_MIGRATION : QM_NEW_QEMU_BY_SAVE;
+    plan->save_pause_us = restart_pause(ctx, g);
+    if (!migrates)
+        plan->expected_pause_us += plan->save_pause_us;
+}
+
 char *
 qm__handover_plan_text(const qm_handover_plan *plan)
 {
-    g_autofree char *pause = qm__duration(plan->expected_pause_us);
+    bool migrates = plan->new_qemu == QM_NEW_QEMU_BY_MIGRATION;
+    g_autofree char *pause =
+        qm__duration(migrates ? plan->save_pause_us : plan->expected_pause_us);
 
+    if (migrates)
+        return g_strdup_printf(
+            "migrate the guest to another node and back, so that I/O errors "
+            "pause it (if no node takes it: save and resume it here, with a "
+            "pause of about %s)",
+            pause);
+    if (plan->new_qemu == QM_NEW_QEMU_BY_SAVE)
+        return g_strdup_printf(
+            "pause the guest for about %s, to resume it in a new QEMU in which "
+            "I/O errors pause it; no other node is online for a migration",
+            pause);
     if (plan->expected_pause_us == 0)
         return plan->in_place
                    ? g_strdup("keep the guest's QEMU running, without a pause")

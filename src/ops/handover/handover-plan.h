@@ -12,10 +12,20 @@
 #include "virt/vm.h"
 #include "ops/op.h"
 
+/* How a guest that is adopted in place gets its disk settings afterwards. */
+typedef enum {
+    QM_NEW_QEMU_NOT,
+    QM_NEW_QEMU_BY_MIGRATION, /* or by a save, if no node takes it */
+    QM_NEW_QEMU_BY_SAVE,
+} qm_new_qemu;
+
 /* All zero: no running guest is handed over. */
 typedef struct {
     bool in_place;
     uint64_t expected_pause_us, pause_us;
+    /* These two are not sent to other nodes. */
+    qm_new_qemu new_qemu;
+    uint64_t save_pause_us; /* expected */
 } qm_handover_plan;
 
 /* For the tables of ops/remote/fields.h. */
@@ -36,6 +46,9 @@ typedef struct {
 
 bool qm__handover_plan(const qm_op_context *ctx, const qm_handover_guest *guest,
                        qm_handover_plan *ret, GError **error);
+void qm__handover_plan_new_qemu(const qm_op_context *ctx,
+                                const qm_handover_guest *guest, bool migrates,
+                                qm_handover_plan *plan);
 /* "pause the guest for about 3 s, to …"; the caller frees.
  * NULL: all zero. */
 char *qm__handover_plan_text(const qm_handover_plan *plan);

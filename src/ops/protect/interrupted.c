@@ -23,7 +23,7 @@ typedef struct {
     char *resource, *vm, *vault, *health_check, *migration_uri, *stop_action;
     unsigned preflight;
     bool force, ignore_warnings, restart, stopped;
-    bool converts; /* a VirtualDomain resource */
+    bool converts; /* or holds its resource for a new QEMU */
     int64_t time_s;
 } journal;
 
@@ -83,7 +83,8 @@ qm__protect_journal_begin(const qm_protect_result *p, qm_lock **ret_lock,
                        .ignore_warnings = r->ignore_warnings,
                        .restart = r->restart,
                        .stopped = r->stopped,
-                       .converts = p->before != NULL,
+                       .converts = p->before != NULL ||
+                                   p->handover.new_qemu != QM_NEW_QEMU_NOT,
                        .time_s = time(NULL)};
     g_autofree char *path = journal_path(j.resource),
                     *lock = lock_path(j.resource);

@@ -10,6 +10,7 @@
 #include "ops/check/definition-check.h"
 #include "domain/edit/fit.h"
 #include "domain/edit/tpm.h"
+#include "new-qemu.h"
 #include "pacemaker/cib.h"
 #include "protect.h"
 #include "reprotect.h"
@@ -343,5 +344,5 @@ qm__protect_check(protection *p, GError **error)
     return inspect(p, p->request->vm, error) &&
            qm__protect_choose_vault(p, error) && make_plan(p, error) &&
            check_libvirt(p, error) && check_storage(p, error) &&
-           plan_handover(p, error);
+           plan_handover(p, error) && qm__protect_plan_new_qemu(p, error);
 }

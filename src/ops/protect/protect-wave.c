@@ -11,6 +11,7 @@
 #include "engine/action/adopt.h"
 #include "hints/hints.h"
 #include "interrupted.h"
+#include "new-qemu.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/move/arrival.h"
 #include "pacemaker/probe-history.h"
@@ -162,9 +163,11 @@ qm__protect_watch(const GPtrArray *wave)
         g_clear_pointer(&p->journal, qm__lock_release);
     }
     await_starts(wave);
-    QM_EACH_IN (protection, p, wave) {
+    QM_EACH_IN (protection, p, wave)
         if (is_new(p)) /* all nodes check it now */
             qm__hints_changed(p->dom->uuid, p->dom->name, p->plan->id);
+    qm__protect_new_qemus(wave);
+    QM_EACH_IN (protection, p, wave) {
         g_clear_pointer(&p->entry, qm__op_unregister);
         p->ctx = NULL;
     }

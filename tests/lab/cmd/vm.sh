@@ -14,6 +14,7 @@ usage: lab vm-xml NAME [OPTION...]
   --verify MIB/S     rate at which it is checked (default 30)
   --disk-url URL     iscsi://PORTAL/IQN/LUN; gets <auth> if made with --chap
   --disk-file PATH   raw file (both may be repeated: vda, vdb, ...)
+  --pauses           its disks have an error policy, so protect keeps its QEMU
   --disk MS          period of the disk log (default 100, 0: none)
   --tick MS          period of the console's ticks (default 100)
   --other MS         a second process that wakes so often (default 0: none)
@@ -68,7 +69,7 @@ vm_disk() {
     local letters=abcdefgh type=file
     [[ $2 != iscsi://* ]] || type=network
     echo "<disk type='$type' device='disk'>"
-    echo "<driver name='qemu' type='raw' cache='none'/>"
+    echo "<driver name='qemu' type='raw' cache='none'$POLICY/>"
     vm_disk_source "$2"
     echo "<target dev='vd${letters:$1:1}' bus='virtio'/></disk>"
 }
@@ -194,7 +195,7 @@ XML
 cmd_vm_xml() {
     local name=${1:-} MEMORY=160 VCPUS=1 FILL=16 DIRTY=0 VERIFY=30 DISK=100 \
         TICK=100 OTHER=0 IP='' MAC='' BRIDGE=br0 CPU_MODEL='' ON_CRASH=destroy \
-        LIVE_SAFE=no SHARED=no AGENT=no TPM=no DRIVE=no PORT=no SPARE='' VNC='' PIN='' NVRAM='' \
+        POLICY='' LIVE_SAFE=no SHARED=no AGENT=no TPM=no DRIVE=no PORT=no SPARE='' VNC='' PIN='' NVRAM='' \
         DISKS=() hash var
     if [[ $name == --help ]]; then
         vm_usage
@@ -213,6 +214,9 @@ cmd_vm_xml() {
             shift
             continue ;;
         --agent) AGENT=yes
+            shift
+            continue ;;
+        --pauses) POLICY=" error_policy='stop' rerror_policy='stop'"
             shift
             continue ;;
         --tpm) TPM=yes

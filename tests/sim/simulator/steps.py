@@ -21,6 +21,7 @@ DOMAIN = """<domain type='kvm'><name>{name}</name><uuid>{uuid}</uuid>
 <disk type='file' device='disk'><driver name='qemu' type='raw' cache='none'/>
 <source file='{disk}'/><target dev='vda' bus='virtio'/></disk>
 </devices></domain>"""
+ERROR_POLICY = "error_policy='stop' rerror_policy='stop'"
 
 
 def pairs(owner, kind, settings):
@@ -138,12 +139,14 @@ class Steps:
         os.mkdir(f"{SHARED}/{name}", 0o700)
         self.world.vms.append(name)
 
-    def do_domain(self, name, node):
+    def do_domain(self, name, node, bare=None):
         if not self.world.nodes[node].up or self.world.nodes[node].cut:
             return
         self.do_files(name)
         host = self.world.libvirt[node]
         xml = Path(SHARED, f"{name}.xml").read_text()
+        if not bare:
+            xml = xml.replace("cache=", f"{ERROR_POLICY} cache=")
         host.virDomainDefineXML(None, xml)
         yield from host.virDomainCreateXML(None, xml, 0)
         self.world.events.clear()

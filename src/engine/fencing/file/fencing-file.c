@@ -23,14 +23,14 @@
     "adopted" /* note: the generation of a QEMU that libvirt started */
 
 #define CACHE_LOST                                                             \
-    "a disk file failed, and writes in the host's page cache may be lost; "    \
-    "set cache='none' on disks in shared file systems"
+    "a disk failed, and writes in the host's page cache may be lost; "         \
+    "set cache='none' on the VM's disks"
 
 void
 qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed)
 {
-    char *next = qm__remote_disks_pause_on_error(e->params.hypervisor, xml,
-                                                 qm__engine_call(e, e->t.end));
+    char *next = qm__disks_pause_on_error(e->params.hypervisor, xml,
+                                          qm__engine_call(e, e->t.end));
 
     qm__take_edited_xml(changed, next);
 }
@@ -57,11 +57,9 @@ is_adopted(qm_engine *e)
 void
 qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now)
 {
-    if (!is_adopted(e))
-        return;
     g_strfreev(now->deferred);
-    now->deferred = qm__remote_disks_deferred(e->params.hypervisor, live,
-                                              qm__engine_call(e, e->t.end));
+    now->deferred = qm__disks_deferred(e->params.hypervisor, live,
+                                       qm__engine_call(e, e->t.end));
 }
 
 static bool
@@ -189,38 +187,50 @@ qm__files_watch(qm_engine *e, GError **error)
     return true;
 }
 
+static bool
+retry(qm_engine *e, const qm_remote_disks *disks, int64_t deadline,
+      GError **error)
+{
+    g_autoptr(GPtrArray) lost = NULL;
+
+    if (disks->failed && !qm__qemu_locks_find_lost(e->vm, &lost, error))
+        return false;
+    if (lost != NULL && lost->len > 0)
+        return renew(e, lost, deadline, error);
+    return confirm_ownership(e, deadline, error) &&
+           qm__vm_resume(e->vm, deadline, error);
+}
+
 /* An error that persists on a working descriptor, such as an exceeded quota, is
- * the same on every node.  So the guest keeps its memory, and retries. */
+ * the same in every QEMU.  So the guest keeps its memory, and retries.  A
+ * device that only this node has lost is left to on_storage_loss. */
 bool
-qm__files_recover(qm_engine *e)
+qm__engine_retry_io(qm_engine *e)
 {
     int64_t deadline = qm__engine_call(e, e->t.work);
-    g_autoptr(GPtrArray) lost = NULL;
     g_autoptr(GError) why = NULL;
+    qm_remote_disks disks;
 
-    if (!qm__vm_waits_for_server(e->vm, deadline))
-        return false;
-    if (qm__qemu_locks_find_lost(e->vm, &lost, &why) &&
-        (lost->len > 0 ? renew(e, lost, deadline, &why)
-                       : confirm_ownership(e, deadline, &why) &&
-                             qm__vm_resume(e->vm, deadline, &why))) {
-        qm__engine_report(e, "disk",
-                          "an I/O error on a disk file had paused the guest: "
-                          "it retries the request");
-        return true;
+    if (qm__vm_remote_disks(e->vm, deadline, &disks, &why)) {
+        if (disks.lost_writes)
+            return false;
+        if (retry(e, &disks, deadline, &why)) {
+            qm__engine_report(e, "disk",
+                              "an I/O error had paused the guest: it retries "
+                              "the request");
+            return true;
+        }
     }
     qm__engine_report(e, "disk", "the guest stays paused: %s", why->message);
     return why->code == QM_ERROR_TIMEOUT || why->code == QM_ERROR_BUSY ||
-           why->code == QM_ERROR_LOST;
+           why->code == QM_ERROR_LOST ||
+           (why->code == QM_ERROR_IO && !qm__vault_acquired(e->vault));
 }
 
 static void
 files_describe_errors(qm_engine *e, int64_t deadline, GString *text)
 {
-    qm_remote_disks disks;
-
-    if (qm__vm_remote_disks(e->vm, deadline, &disks, NULL) && disks.failed &&
-        disks.cached)
+    if (!qm__vm_can_retry(e->vm, deadline))
         g_string_append_printf(text, "%s" CACHE_LOST,
                                text->len > 0 ? "; " : "");
 }

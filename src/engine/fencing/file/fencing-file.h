@@ -4,12 +4,12 @@
 #define QM_FENCING_FILE_H
 
 /*
- * I/O errors of disk files on a shared file system.
+ * I/O errors of disks, and lost locks on a shared file system.
  */
 #include "engine/engine.h"
 #include "vault/source-note.h"
 
-/* If the domain @xml has such disks, frees *@changed and stores there a copy in
+/* If the domain @xml has disks, frees *@changed and stores there a copy in
  * which their errors pause the guest.  For QEMU only, never for the vault. */
 void qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed);
 
@@ -18,13 +18,13 @@ bool qm__files_lost_locks(qm_engine *e);
 
 /* For a monitor that holds the VM's lock and finds the guest paused by an I/O
  * error.  True: it runs again, or waits for the next monitor. */
-bool qm__files_recover(qm_engine *e);
+bool qm__engine_retry_io(qm_engine *e);
 
 /* For a monitor of a running guest that errors may not pause: renews lost
  * locks. IO: it needs a restart instead. */
 bool qm__files_watch(qm_engine *e, GError **error);
 
-/* Adds to @now the disk settings that an adopted QEMU, @live, lacks. */
+/* Adds to @now the disk settings that its QEMU, @live, lacks. */
 void
 qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now);
 
