@@ -48,7 +48,7 @@ const cli_command cli_commands[] = {
          CLI_FLAG("old-disks", old_disks,
                   "discard the data that was written to a snapshot"),
          CLI_FLAG("noted-disks", noted_disks,
-                  "start from the recorded snapshot: it was not merged"),
+                  "confirm that the disks are as the vault recorded them"),
          CLI_FLAG("from-running", from_running,
                   "keep the running guest's device changes"),
          CLI_FLAG("new-firmware", new_firmware,
@@ -153,9 +153,9 @@ const cli_command cli_commands[] = {
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_START},
     {"stop", "VM", "Stop a VM until it is started again",
-     "Pacemaker stops it. Its memory is saved, unless its resource's\n"
-     "stop_action says otherwise. Waits until it is stopped. Before you\n"
-     "change or restore its disks, use shutdown or poweroff instead.",
+     "Pacemaker stops it. By default its memory is saved if all its disks\n"
+     "are files; otherwise the guest is shut down. Waits until it is stopped.\n"
+     "Before you change or restore its disks, use shutdown or poweroff.",
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_STOP},
     {"shutdown", "VM", "Shut a VM's guest down and leave it off",

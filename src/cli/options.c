@@ -266,7 +266,8 @@ parse_values(cli_options *o, const GPtrArray *numbers, GError **error)
     }
     if (!parse_choice("stop_action", &o->stop_action))
         return qm__fail_usage(error,
-                              "--stop-action takes save, shutdown or poweroff");
+                              "--stop-action takes auto, save, shutdown or "
+                              "poweroff");
     if (!parse_choice("health_check", &o->health_check))
         return qm__fail_usage(error,
                               "--health-check takes report, restart or off");

@@ -48,18 +48,21 @@ static const qm_parameter parameters[] = {
      .longdesc = "The libvirt connection URI of the hypervisor on each node.",
      TEXT(hypervisor)},
     {.name = "stop_action",
-     .default_value = "save",
-     .choices = "save shutdown poweroff",
+     .default_value = "auto",
+     .choices = "auto save shutdown poweroff",
      .reloadable = true,
      .safest = "save",
      .shortdesc = "how the VM is stopped",
      .longdesc =
-         "save: save the VM's memory to the vault; the next start resumes it "
-         "on any node. shutdown: shut the guest down cleanly, and power it "
-         "off after shutdown_timeout. poweroff: power it off immediately. If "
-         "a save would exceed the stop timeout, the guest is shut down "
-         "instead, and this is logged.",
-     ENUM(stop_action, QM_STOP_SAVE, QM_STOP_SHUTDOWN, QM_STOP_POWEROFF)},
+         "auto: if the resource is disabled, restarted or deleted, shut the "
+         "guest down, and save it if it does not react; at any other stop, "
+         "save it. save: always save the VM's memory to the vault; the next "
+         "start resumes it on any node. shutdown: shut the guest down cleanly, "
+         "and power it off after shutdown_timeout. poweroff: power it off "
+         "immediately. If a save would exceed the stop timeout, the guest is "
+         "shut down instead, and this is logged.",
+     ENUM(stop_action, QM_STOP_SAVE, QM_STOP_SAVE, QM_STOP_SHUTDOWN,
+          QM_STOP_POWEROFF)},
     {.name = "on_restore_failure",
      .default_value = "boot",
      .choices = "boot block",

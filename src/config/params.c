@@ -144,6 +144,8 @@ parse(GHashTable *given)
     for (size_t i = 0; i < count; i++)
         store(c, &table[i], resolve(c, &table[i]));
     c->params.health_check_set = g_hash_table_contains(given, "health_check");
+    c->params.stop_by_cause =
+        strcmp(g_hash_table_lookup(c->values, "stop_action"), "auto") == 0;
     fall_back_to_vault(c);
     list_unknown(c);
     return c;

@@ -37,7 +37,8 @@ typedef enum { QM_TLS_AUTO, QM_TLS_OFF, QM_TLS_ON } qm_tls;
 typedef struct {
     const char *vault; /* see qm__config_check_vault() */
     const char *hypervisor;
-    qm_stop stop_action;
+    qm_stop stop_action; /* auto counts as save here, */
+    bool stop_by_cause;  /* and sets this; see engine/state/stop-request.h */
     qm_failure on_restore_failure;
     qm_failure on_lost_snapshot;
     unsigned restore_attempts;

@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A VM's fingerprints as the vault stores them.  The vault's part header adds
- * magic and checksum.
+ * magic and checksum.  Release 0.5.0 ignores unknown flags, and any second
+ * entry of a layer, so it still checks the sample.
  */
 #include "config.h"
 #include <string.h>
@@ -26,7 +27,17 @@ enum {
     LONG_ENTRY_BYTES = ENTRY_BYTES + 8 * QM_RECENT_SLOTS,
 };
 
-enum { BACKING = 1, TAKEN = 2, SAMPLED = 4, HAS_RECENT = 8 };
+enum {
+    BACKING = 1,
+    TAKEN = 2,
+    SAMPLED = 4,
+    HAS_RECENT = 8,
+    FLUSHED = 16, /* these two: of the VM, in each first entry */
+    FROZEN = 32,
+    UNCHECKED = 64,
+    WHOLE = 128, /* a second entry, with this hash */
+    ASKED = 256, /* a second entry, with this time */
+};
 
 qm_fingerprints *
 qm__fingerprints_new(void)
@@ -62,12 +73,12 @@ qm__fingerprints_entry(qm_fingerprints *all, const qm_disk *layer)
 }
 
 static void
-entry_out(const qm_fingerprint *p, GByteArray *out)
+entry_out(const qm_fingerprint *p, uint32_t flags, GByteArray *out)
 {
     uint8_t buf[LONG_ENTRY_BYTES] = {0};
-    uint32_t flags = (p->backing ? BACKING : 0) | (p->taken ? TAKEN : 0) |
-                     (p->sampled ? SAMPLED : 0);
 
+    flags |= (p->backing ? BACKING : 0) | (p->taken ? TAKEN : 0) |
+             (p->sampled ? SAMPLED : 0) | (p->unchecked ? UNCHECKED : 0);
     for (size_t i = 0; i < QM_RECENT_SLOTS; i++) {
         qm__put64(buf + ENTRY_BYTES + 8 * i, p->recent.slots[i]);
         flags |= p->recent.slots[i] != 0 ? HAS_RECENT : 0;
@@ -84,6 +95,22 @@ entry_out(const qm_fingerprint *p, GByteArray *out)
                         flags & HAS_RECENT ? LONG_ENTRY_BYTES : ENTRY_BYTES);
 }
 
+static void
+layer_out(const qm_fingerprints *all, const qm_fingerprint *p, GByteArray *out)
+{
+    qm_fingerprint more = {.depth = p->depth,
+                           .backing = p->backing,
+                           .mtime_us = p->asked_mtime_us};
+
+    entry_out(p, (all->flushed ? FLUSHED : 0) | (all->frozen ? FROZEN : 0),
+              out);
+    if (!p->whole && !p->asked)
+        return;
+    memcpy(more.target, p->target, sizeof more.target);
+    memcpy(more.hash, p->whole_hash, sizeof more.hash);
+    entry_out(&more, (p->whole ? WHOLE : 0) | (p->asked ? ASKED : 0), out);
+}
+
 GBytes *
 qm__fingerprints_out(const qm_fingerprints *all)
 {
@@ -96,7 +123,7 @@ qm__fingerprints_out(const qm_fingerprints *all)
     qm__put64(header + AT_GENERATION, all->generation);
     g_byte_array_append(out, header, sizeof header);
     for (guint i = 0; i < all->layers->len; i++)
-        entry_out(&g_array_index(all->layers, qm_fingerprint, i), out);
+        layer_out(all, &g_array_index(all->layers, qm_fingerprint, i), out);
     return g_byte_array_free_to_bytes(out);
 }
 
@@ -114,6 +141,7 @@ entry_in(const uint8_t *buf, size_t left, qm_fingerprint *p)
         .backing = flags & BACKING,
         .taken = flags & TAKEN,
         .sampled = flags & SAMPLED,
+        .unchecked = flags & UNCHECKED,
         .size = qm__get64(buf + AT_SIZE),
         .mtime_us = (int64_t) qm__get64(buf + AT_MTIME),
         .inode = qm__get64(buf + AT_INODE),
@@ -124,6 +152,24 @@ entry_in(const uint8_t *buf, size_t left, qm_fingerprint *p)
     for (size_t i = 0; i < QM_RECENT_SLOTS && (flags & HAS_RECENT); i++)
         p->recent.slots[i] = qm__get64(buf + ENTRY_BYTES + 8 * i);
     return length;
+}
+
+static void
+add_entry(qm_fingerprints *all, const qm_fingerprint *p, uint32_t flags)
+{
+    qm_fingerprint *first;
+
+    all->flushed |= (flags & FLUSHED) != 0;
+    all->frozen |= (flags & FROZEN) != 0;
+    if ((flags & (WHOLE | ASKED)) == 0 || all->layers->len == 0) {
+        g_array_append_val(all->layers, *p);
+        return;
+    }
+    first = &g_array_index(all->layers, qm_fingerprint, all->layers->len - 1);
+    first->whole = flags & WHOLE;
+    first->asked = flags & ASKED;
+    first->asked_mtime_us = p->mtime_us;
+    memcpy(first->whole_hash, p->hash, QM_SAMPLE_HASH);
 }
 
 qm_fingerprints *
@@ -144,7 +190,7 @@ qm__fingerprints_in(GBytes *data)
 
         if (length == 0)
             return NULL;
-        g_array_append_val(all->layers, p);
+        add_entry(all, &p, qm__get32(buf + at + AT_FLAGS));
         at += length;
     }
     return g_steal_pointer(&all);

@@ -8,6 +8,8 @@
 #include "config.h"
 #include <string.h>
 #include "base/codec.h"
+#include "base/crc32c.h"
+#include "base/fail.h"
 #include "fingerprint.h"
 
 /* Reaches superblock and group descriptors of a file system, also in the first
@@ -17,6 +19,7 @@
 #define SPREAD_READS   32
 #define SPREAD_BYTES   (16 * 1024)
 #define PARTITIONS_MAX 8
+#define WHOLE_BYTES    (1024 * 1024) /* of one read; part of the stored format */
 
 #define SECTOR          512
 #define MBR_ENTRIES     446
@@ -121,17 +124,13 @@ qm__fingerprint_take(const qm_disk *layer, const qm_disk_host *host,
     return print->taken;
 }
 
-/* NULL: the metadata is as it was. */
+/* NULL: the metadata is as it was, but for a file's time. */
 static const char *
-metadata_change(const qm_fingerprint *was, const qm_open_disk *is,
-                bool same_node)
+metadata_change(const qm_fingerprint *was, const qm_open_disk *is, bool file)
 {
-    /* Each node may have its own copy of a template. */
-    bool copy = was->backing && !same_node && was->inode != is->inode;
-
     if (is->size < was->size || (is->size > was->size && is->mtime_us != 0))
         return "other size";
-    if (is->mtime_us != was->mtime_us && !copy)
+    if (is->mtime_us != was->mtime_us && !file)
         return "other modification time";
     /* A missing reservation proves nothing: targets lose it at a restart. */
     if (was->holder != 0 && is->holder != 0 && was->holder != is->holder)
@@ -139,10 +138,16 @@ metadata_change(const qm_fingerprint *was, const qm_open_disk *is,
     return NULL;
 }
 
+static bool
+is_file(const qm_disk *layer, int64_t mtime_us)
+{
+    return layer->path != NULL && mtime_us != 0;
+}
+
 bool
-qm__fingerprint_check(const qm_disk *layer, const qm_disk_host *host,
-                      const qm_fingerprint *print, bool same_node,
-                      GError **error)
+qm__fingerprint_compare(const qm_disk *layer, const qm_disk_host *host,
+                        const qm_fingerprint *print, bool same_node,
+                        int64_t *ret_mtime_us, GError **error)
 {
     g_autoptr(qm_open_disk) disk = NULL;
     uint8_t hash[QM_SAMPLE_HASH];
@@ -150,7 +155,10 @@ qm__fingerprint_check(const qm_disk *layer, const qm_disk_host *host,
 
     if (!qm__disk_open(layer, host, false, &disk, error))
         return false;
-    change = metadata_change(print, disk, same_node);
+    /* Each node may have its own copy of a template. */
+    if (print->backing && !same_node && print->inode != disk->inode)
+        disk->mtime_us = print->mtime_us;
+    change = metadata_change(print, disk, is_file(layer, disk->mtime_us));
     if (change == NULL && print->sampled && disk->readable) {
         if (!hash_sample(disk, print, hash, error))
             return false;
@@ -158,8 +166,80 @@ qm__fingerprint_check(const qm_disk *layer, const qm_disk_host *host,
             change = "other content";
     }
     if (change != NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "disk %s changed after the memory was saved (%s): %s",
-                    layer->target, change, layer->name);
-    return change == NULL;
+        return qm__fail(error, QM_ERROR_MISMATCH, QM_DISK_CHANGED,
+                        layer->target, change, layer->name);
+    *ret_mtime_us = disk->mtime_us;
+    return true;
+}
+
+bool
+qm__fingerprint_check(const qm_disk *layer, const qm_disk_host *host,
+                      const qm_fingerprint *print, bool same_node,
+                      GError **error)
+{
+    int64_t mtime_us;
+
+    return qm__fingerprint_compare(layer, host, print, same_node, &mtime_us,
+                                   error) &&
+           (mtime_us == print->mtime_us ||
+            qm__fail(error, QM_ERROR_MISMATCH, QM_DISK_CHANGED, layer->target,
+                     "other modification time", layer->name));
+}
+
+bool
+qm__fingerprint_is_complete(const qm_disk *layer, const qm_fingerprint *print)
+{
+    return print->taken && (print->whole || is_file(layer, print->mtime_us));
+}
+
+bool
+qm__disk_shows_writes(const qm_disk *layer, const qm_disk_host *host)
+{
+    g_autoptr(qm_open_disk) disk = NULL;
+
+    return layer->file || (layer->pool != NULL &&
+                           qm__disk_open(layer, host, false, &disk, NULL) &&
+                           is_file(layer, disk->mtime_us));
+}
+
+/* A CRC for each piece is as fast as the storage, and nobody forges these. */
+bool
+qm__fingerprint_hash_whole(const qm_disk *layer, const qm_disk_host *host,
+                           uint64_t size, qm_read_step step, void *opaque,
+                           uint8_t *ret_hash, GError **error)
+{
+    g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+    g_autofree uint8_t *buf = g_malloc(WHOLE_BYTES);
+    g_autoptr(qm_open_disk) disk = NULL;
+    gsize length = QM_SAMPLE_HASH;
+
+    if (!qm__disk_open(layer, host, false, &disk, error))
+        return false;
+    for (uint64_t at = 0; at < size; at += WHOLE_BYTES) {
+        size_t bytes = (size_t) MIN(WHOLE_BYTES, size - at);
+        uint8_t crc[4];
+
+        if (!step(opaque, bytes, error) ||
+            !qm__disk_read(disk, at, buf, WHOLE_BYTES, error))
+            return false;
+        qm__put32(crc, qm__crc32c(0, buf, bytes));
+        g_checksum_update(sum, crc, sizeof crc);
+    }
+    g_checksum_get_digest(sum, ret_hash, &length);
+    return true;
+}
+
+bool
+qm__fingerprints_confirm(qm_fingerprints *all)
+{
+    bool any = false;
+
+    QM_EACH_ITEM (qm_fingerprint, p, all->layers) {
+        if (!p->asked)
+            continue;
+        p->mtime_us = p->asked_mtime_us;
+        p->asked = p->unchecked = false;
+        any = true;
+    }
+    return any;
 }

@@ -41,8 +41,20 @@ typedef enum {
     QM_COPY_LIVE,   /* it runs on until what is left is little */
 } qm_copy;
 
+/* Who wants a stop; see state/stop-request.h. */
+typedef enum {
+    QM_STOP_NOT_QUERIED,
+    QM_STOP_BY_CLUSTER, /* or unknown: Pacemaker may start the VM at once */
+    QM_STOP_LASTING,    /* the VM stays stopped, and is expected to be saved */
+    QM_STOP_KEEP,       /* the same, by quickmig stop */
+    QM_STOP_DISABLED,   /* disabled or deleted: it is expected to be off */
+} qm_stop_cause;
+
 /* A save: of a stop, of protect, or of a migration's source. */
 typedef struct {
+    qm_stop_cause cause;
+    bool flushed; /* the guest's file systems, just before its pause */
+    bool frozen;  /* they may still be: its agent has not confirmed the thaw */
     qm_copy copy;
     qm_live *live;            /* while the guest runs; NULL: none */
     qm_image_writer *written; /* of the last save; NULL: none */

@@ -185,7 +185,7 @@ class Vm:
         vhost = "vhost" in self.tags
         self.lab.on(self.node, "quickmig", "protect", self.name, "--vault",
                     self.vault.address, "--xml", self.write_xml(), "--force",
-                    *["--stopped"] * vhost)
+                    "--stop-action", "save", *["--stopped"] * vhost)
         if vhost:
             self.lab.on(self.node, "crm_resource", "-r", self.name, "-p",
                         "disk_protocol", "-v", "vhost-user")

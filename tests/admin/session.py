@@ -84,7 +84,7 @@ class Session:
     def may_stop(self):
         """Call before anything that lets Pacemaker stop the VM."""
         if self.vm.tags & UNSAVABLE or "up" in self.vm.tags and \
-                self.vm.setting("stop_action") == "shutdown":
+                self.vm.setting("stop_action") in ("shutdown", None):
             self.oracle.give_up_memory()
 
     def read_target_role(self):

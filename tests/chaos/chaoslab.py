@@ -202,7 +202,7 @@ class ChaosLab(benchlab.Lab):
         self.on("n1", "quickmig", "vault", "create", vault, "--xml", str(xml))
         return (f"primitive {vm.name} ocf:quickmig:VirtualMachine"
                 f" params vault={vault} {self.transport(vm)}"
-                " on_storage_loss=failover" +
+                " stop_action=save on_storage_loss=failover" +
                 operation("start", 180) + operation("stop", 300) +
                 operation("monitor", 30, 5) + operation("migrate_to", 300) +
                 operation("migrate_from", 180) +

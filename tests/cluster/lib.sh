@@ -19,7 +19,9 @@
 #                                  both LUNs; dir: the vault is a directory;
 #                                  file: the disk is a file, too.  With
 #                                  QM_DISK_PROTOCOL=vhost-user in the environment
-#                                  its gates serve the guest's own queues
+#                                  its gates serve the guest's own queues.
+#                                  Every stop saves it, unless a PARAM sets
+#                                  stop_action; "stop_action=" leaves that unset
 #   vm_start NAME                  enables it and waits for ticks
 #   vm_node NAME                   where Pacemaker says it runs
 #   vm_wait_node NAME NODE [S]     runs there, cluster settled
@@ -277,12 +279,15 @@ cluster_idle() { # [SECONDS]
 primitive() {
     local id=$1 agent=$2 what word interval timeout
     shift 2
+    [[ $agent != VirtualMachine || " $*" == *" stop_action="* ]] ||
+        set -- stop_action=save "$@"
     echo "<primitive id='$id' class='ocf' provider='quickmig' type='$agent'>"
     for what in instance meta; do
         echo "<${what}_attributes id='$id-${what}_attributes'>"
         for word; do
             shift
             [[ $word != -- ]] || break
+            [[ $word != stop_action= ]] || continue
             echo "<nvpair id='$id-${what}_attributes-${word%%=*}'" \
                 "name='${word%%=*}' value='${word#*=}'/>"
         done
@@ -519,6 +524,6 @@ agent() {
     local node=$1 name=$2 action=$3
     shift 3
     on "$node" env OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE="$name" \
-        OCF_RESKEY_vault="${VM_VAULT[$name]}" \
+        OCF_RESKEY_vault="${VM_VAULT[$name]}" OCF_RESKEY_stop_action=save \
         OCF_RESKEY_CRM_meta_timeout="$(patient 60000)" "$@" "$AGENT" "$action"
 }

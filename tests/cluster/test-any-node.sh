@@ -90,6 +90,7 @@ policy() {
 
 saved() {
     say "--- a saved VM can be edited, but keeps its disks"
+    on n1 quickmig set web stop_action=save
     on n1 quickmig stop web
     on n1 env EDITOR="sed -i s,10.78.0.254,10.77.0.253," quickmig edit web # another portal
     refuses 4 'is SAVED' on n1 env EDITOR="sed -i s,more.qcow2,other.qcow2," quickmig edit web

@@ -116,6 +116,9 @@ backing_file_changed() {
     if said=$(on n1 quickmig start web 2>&1); then die "started: $said"; fi
     [[ $said == *"web.img has changed"*--noted-disks* ]] || die "no reason: $said"
     on n1 quickmig vault edit web --noted-disks
+    if said=$(on n1 quickmig start web 2>&1); then die "started: $said"; fi
+    [[ $said == *"may have changed"*"quickmig discard"* ]] || die "no reason: $said"
+    on n1 quickmig discard web --yes
     on n1 quickmig start web
     guest_wait_boot web "${VM_BOOT[web]}" 90 || die "web has resumed"
 }

@@ -255,6 +255,7 @@ wrong_key() {
 }
 
 rollback() {
+    on n1 quickmig set web stop_action=save
     vm_remember web
     rbd snap create vms/web@before --no-progress
     writes

@@ -104,7 +104,7 @@ save_loses_ceph() {
     ceph_up 1
     rbd_vm "$DC" "$VM" "${GUEST[@]}"
     ends "$DC" 0 quickmig pool add ceph "ceph://vm@$CEPH_MON/vms"
-    ends "$DC" 0 quickmig protect "$VM"
+    ends "$DC" 0 quickmig protect "$VM" --stop-action save
     prepare
     while_it_stops
     lab cut "$DC" storage

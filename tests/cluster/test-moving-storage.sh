@@ -205,7 +205,7 @@ power_cut() {
 # Its memory was saved before; it is on the disk that moves.
 both_off() {
     vm_remember vm1
-    on "$HERE" crm_resource -r vm1 --meta -p target-role -v Stopped
+    on "$HERE" quickmig stop vm1
     cluster_idle
     vm_is_gone vm1 || die "it still runs"
     power_cut

@@ -91,7 +91,7 @@ step_set() {
     reprobe
     expect 0 'downtime_limit is now 1500ms' set web downtime_limit=1.5s max_throttle=80%
     on n1 kill -CONT "$daemon"
-    expect 2 'expected save shutdown' set web downtime_limit=7 stop_action=shutdwn
+    expect 2 'expected auto save shutdown' set web downtime_limit=7 stop_action=shutdwn
     expect 2 'unknown parameter' set web downtime=7
     expect 2 'NAME=VALUE' set web downtime_limit
     expect 4 'vault move' set web vault=/srv/other
@@ -122,7 +122,7 @@ step_after_migration() {
     migrate
     stop_leaves OFF
     migrate
-    expect 0 '' set web stop_action=
+    expect 0 '' set web stop_action=save
     stop_leaves SAVED
     [[ $(vm_node web) == n1 ]] || vm_move web n1 # as the other steps expect
 }

@@ -299,6 +299,7 @@ protect_again() {
     [[ $(vm_record vm1 generation) -gt $generation ]] ||
         die "the generation began anew"
     restarted
+    on n1 quickmig set vm1 stop_action=save
     on n1 crm resource stop vm1
     cluster_idle
     ends "$THERE" 4 quickmig unprotect vm1

@@ -64,6 +64,10 @@ touched_file() {
         touch "$BASE"
         start_is_refused
         on n1 quickmig vault edit web --noted-disks
+        if [[ $command == stop ]]; then # the saved memory is a second question
+            is_refused on n1 quickmig start web || die "its memory was not kept"
+            on n1 quickmig vault edit web --noted-disks
+        fi
         starts_on /s2
     done
 }

@@ -78,6 +78,7 @@ every_way() {
     expect protect
     ends n1 0 quickmig move "$VM" n2
     expect "a migration"
+    ends n1 0 quickmig set "$VM" stop_action=save
     ends n1 0 quickmig stop "$VM"
     ends n1 0 quickmig start "$VM"
     expect "a restore of its memory"

@@ -151,7 +151,8 @@ class Machine:
             flash=FLASH.format(real / "vars") * (kind in ("uefi", "block")),
             disks=self.create_disks())))
         self.disks = dict.fromkeys(("vda", "vdb"), (0,) * BLOCKS)
-        lab.on("n1", "quickmig", "protect", self.name, "--force")
+        lab.on("n1", "quickmig", "protect", self.name, "--force",
+               "--stop-action", "save")
         self.state = "running"
         self.wait_for_daemons()
 

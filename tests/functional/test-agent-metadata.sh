@@ -93,7 +93,7 @@ shells_understand_it() {
     local out
     out=$(on n1 crm ra info ocf:quickmig:VirtualMachine) || die "crm ra info"
     grep -q '^vault\* (string)' <<<"$out" || die "crm: $out"
-    grep -q '^stop_action (select, \[save\])' <<<"$out" || die "crm: $out"
+    grep -q '^stop_action (select, \[auto\])' <<<"$out" || die "crm: $out"
     grep -q 'migrate_to  *timeout=300s' <<<"$out" || die "crm: $out"
     out=$(on n1 pcs resource describe ocf:quickmig:VirtualMachine) || die "pcs"
     grep -q 'vault (required) (unique group: vault)' <<<"$out" ||

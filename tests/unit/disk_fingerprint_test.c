@@ -198,6 +198,60 @@ stored_format(void **state)
     }
 }
 
+static bool
+go_on(void *opaque, size_t bytes, GError **error)
+{
+    return true;
+}
+
+static void
+whole_hash_covers_every_byte(void **state)
+{
+    static const uint64_t size = (5 << 20) + 512;
+    static const uint64_t offsets[] = {0, 3000001, (5 << 20) + 511};
+    uint8_t was[QM_SAMPLE_HASH], is[QM_SAMPLE_HASH];
+    g_autoptr(qm_disk) l = layer();
+
+    sh("truncate -s $((5 * 1024 * 1024 + 512)) disk");
+    CHECK_OK(
+        qm__fingerprint_hash_whole(l, &host, size, go_on, NULL, was, &err));
+    for (size_t i = 0; i < G_N_ELEMENTS(offsets); i++) {
+        poke(offsets[i], "x", 1);
+        CHECK_OK(
+            qm__fingerprint_hash_whole(l, &host, size, go_on, NULL, is, &err));
+        assert_memory_not_equal(was, is, sizeof is);
+        poke(offsets[i], "", 1);
+    }
+    poke(size, "a device may grow", 17);
+    CHECK_OK(qm__fingerprint_hash_whole(l, &host, size, go_on, NULL, is, &err));
+    assert_memory_equal(was, is, sizeof is);
+}
+
+static void
+question_is_stored_and_answered(void **state)
+{
+    g_autoptr(qm_fingerprints) all = qm__fingerprints_new();
+    g_autoptr(qm_fingerprints) back = NULL;
+    g_autoptr(qm_disk) l = layer();
+    qm_fingerprint *print = qm__fingerprints_entry(all, l);
+    g_autoptr(GBytes) data = NULL;
+
+    all->frozen = print->unchecked = print->whole = true;
+    print->whole_hash[31] = 7;
+    assert_false(qm__fingerprints_confirm(all));
+    print->asked = true;
+    print->asked_mtime_us = 5;
+    data = qm__fingerprints_out(all);
+    back = qm__fingerprints_in(data);
+    assert_int_equal(back->layers->len, 1);
+    print = qm__fingerprints_entry(back, l);
+    assert_true(back->frozen && !back->flushed && print->unchecked);
+    assert_true(print->whole && print->whole_hash[31] == 7);
+    assert_true(qm__fingerprints_confirm(back));
+    assert_int_equal(print->mtime_us, 5);
+    assert_false(print->asked || print->unchecked);
+}
+
 int
 main(void)
 {
@@ -208,6 +262,8 @@ main(void)
         IN_SCRATCH(template_on_each_node),
         IN_SCRATCH(chains),
         IN_SCRATCH(stored_format),
+        IN_SCRATCH(whole_hash_covers_every_byte),
+        IN_SCRATCH(question_is_stored_and_answered),
     };
 
     host.deadline = qm__deadline_in(600 * QM_S);

@@ -33,7 +33,7 @@ function wordsOf(power: Power, name: string): Words {
         return {
             title: fill(_("Stop $0?"), name),
             button: _("Stop"),
-            text: _("Its state is saved, or the guest is shut down, as its resource says. It stays off until it is started again."),
+            text: _("By default, its memory is saved if all its disks are files; otherwise the guest is shut down. It stays stopped until it is started again."),
         };
     case "reboot":
         return {

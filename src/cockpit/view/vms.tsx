@@ -64,7 +64,7 @@ function powersOf(vms: Vm[], { cluster, jobs }: Shown, show: (dialog: Dialog) =>
 
     return [
         power(_("Start"), "start", can => can.start),
-        power(_("Save and stop"), "stop", can => can.stop),
+        power(_("Stop"), "stop", can => can.stop),
         power(_("Shut down"), "shutdown", (can, vm) => can.stop || vm.state === "SAVED"),
         power(_("Power off"), "poweroff", (can, vm) => can.stop || vm.state === "SAVED"),
         power(_("Reboot"), "reboot", (can, vm) => can.stop && vm.state === "RUNNING"),

@@ -27,6 +27,7 @@
 #include "engine/engine-private.h"
 #include "engine/give-way.h"
 #include "engine/guest/health.h"
+#include "engine/guest/libvirt-jobs.h"
 #include "engine/definition/hotplug/disk-move.h"
 #include "postpone.h"
 #include "engine/outage/share-outage.h"
@@ -57,7 +58,7 @@ power_off(qm_engine *e, const char *cause, GError **error)
 
 /* A guest whose start was interrupted cannot write before its gates open. */
 static bool
-ask_guest(qm_engine *e, bool yield, GError **error)
+ask_guest(qm_engine *e, bool yield, int64_t until, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
@@ -72,7 +73,7 @@ ask_guest(qm_engine *e, bool yield, GError **error)
             state != QM_VM_RUNNING && state != QM_VM_NONE)
             return qm__propagate(error, &why);
     }
-    return qm__engine_ask_off(e, qm__engine_uuid(e), yield, error);
+    return qm__engine_ask_off_until(e, qm__engine_uuid(e), yield, until, error);
 }
 
 static bool
@@ -96,7 +97,7 @@ shut_down(qm_engine *e, qm_kill_reason or_else, GError **error)
 
     if (!failed && !qm__stop_may_lose_memory(e, error))
         return false;
-    if (ask_guest(e, failed, &why))
+    if (ask_guest(e, failed, e->t.fallback, &why))
         return power_off(
             e,
             failed ? "the guest shut down: it failed its health checks"
@@ -165,10 +166,22 @@ copy_ahead(qm_engine *e, int64_t until)
         until, qm__engine_save_time(save_size(e), qm__engine_rate(e)));
 
     e->save.copy = QM_COPY_PAUSED;
-    e->save.plain_stop = ahead > 0 && !qm__engine_moves_along(e);
+    e->save.plain_stop =
+        ahead > 0 &&
+        (qm__stop_cause(e) != QM_STOP_BY_CLUSTER || !qm__engine_moves_along(e));
     if (ahead > 0 && e->params.mode != QM_MODE_QUICK && !e->save.plain_stop)
         qm__engine_choose_copy(e);
     return e->save.copy == QM_COPY_PAUSED ? 0 : ahead;
+}
+
+/* The save may last, and a disk may change meanwhile.  Then the memory is
+ * useless, so it must not hold the only copy of what the guest has written. */
+static bool
+flush_and_save(qm_engine *e, int64_t until, GError **error)
+{
+    e->save.flushed =
+        e->save.copy == QM_COPY_PAUSED && qm__flush_guest(e, until);
+    return qm__engine_save(e, NULL, until, error);
 }
 
 /* The guest runs on after a failure, and can be saved as well as before. */
@@ -180,7 +193,7 @@ save_patiently(qm_engine *e, GError **error)
     GError *why = NULL;
     unsigned tries = 0;
 
-    while (!qm__engine_save(e, NULL, ahead > 0 ? ahead : until, &why)) {
+    while (!flush_and_save(e, ahead > 0 ? ahead : until, &why)) {
         if (e->job.postponed)
             return qm__propagate(error, &why);
         if (ahead > 0 && e->record.state == QM_STATE_RUNNING) {
@@ -259,21 +272,37 @@ save_or_shut_down(qm_engine *e, GError **error)
     return !e->job.postponed && shut_down(e, QM_KILL_NO_STOP, error);
 }
 
+/* Until when a guest may shut down, if it is to be saved otherwise.  One that
+ * cannot be saved in time has all the time there is. */
+static int64_t
+last_chance_to_save(qm_engine *e)
+{
+    int64_t need = qm__engine_save_time(save_size(e), qm__engine_rate(e));
+    int64_t have = qm__remaining(e->t.work);
+
+    if (need > have)
+        return e->t.fallback;
+    return e->t.work - CLAMP(2 * need, have / 3, MAX(need, have * 3 / 4));
+}
+
 /* Pacemaker starts no failover before this stop has ended, and a guest that
- * cannot run still has unwritten data in its memory. */
+ * cannot run, or does not react, still has unwritten data in its memory. */
 static bool
 shut_down_or_save(qm_engine *e, bool requested, GError **error)
 {
+    bool by_default =
+        e->params.stop_action == QM_STOP_SAVE && qm__stop_prefers_shutdown(e);
     g_autoptr(GError) why = NULL;
 
-    if (ask_guest(e, true, &why))
+    if (ask_guest(e, true, by_default ? last_chance_to_save(e) : e->t.fallback,
+                  &why))
         return power_off(e, "the guest shut down", error);
     if (e->job.postponed)
         return qm__propagate(error, &why);
     qm__engine_report(e, "stop", "the guest did not shut down: %s",
                       why->message);
     if (e->params.stop_action != QM_STOP_POWEROFF &&
-        (why->code == QM_ERROR_CANCELLED ||
+        (by_default || why->code == QM_ERROR_CANCELLED ||
          (why->code == QM_ERROR_REFUSED && !requested)))
         return save_or_shut_down(e, error);
     return force_off(e, QM_KILL_NO_STOP, error);
@@ -295,6 +324,7 @@ power_down(qm_engine *e, GError **error)
     e->job.postpone = qm__stop_give_way;
     qm__job_enter(e, QM_JOB_STOP);
     return e->params.stop_action == QM_STOP_SAVE &&
+                   !qm__stop_prefers_shutdown(e) &&
                    !qm__refusal_precedes_stop(e)
                ? save_or_shut_down(e, error)
                : shut_down_or_save(e, requested, error);
@@ -431,6 +461,7 @@ stop_with_fallbacks(qm_engine *e, GError **error)
                           why->message);
         return stop_without_vault(e, why, error);
     }
+    qm__engine_end_turn(e); /* other VMs need not wait for the fingerprint */
     qm__fingerprint_store(e);
     qm__stamps_seal(e);
     qm__watermark_raise(e);

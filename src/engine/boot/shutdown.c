@@ -102,11 +102,17 @@ bool
 qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
                    GError **error)
 {
+    return qm__engine_ask_off_until(e, uuid, yield, e->t.fallback, error);
+}
+
+bool
+qm__engine_ask_off_until(qm_engine *e, const uint8_t *uuid, bool yield,
+                         int64_t until, GError **error)
+{
     waiting w = {.e = e, .uuid = uuid, .yield = yield};
     GError *why = NULL;
     int64_t time = allowed(e, uuid);
-    int64_t limit =
-        time > 0 ? MIN(e->t.fallback, qm__deadline_in(time)) : e->t.fallback;
+    int64_t limit = time > 0 ? MIN(until, qm__deadline_in(time)) : until;
 
     if (!qm__disk_move_may_resume(uuid, error))
         return false;

@@ -14,6 +14,9 @@
  * with @yield, a failover waits for this stop. */
 bool qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
                         GError **error);
+/* The same, but a guest that has not ended by @until is given up on sooner. */
+bool qm__engine_ask_off_until(qm_engine *e, const uint8_t *uuid, bool yield,
+                              int64_t until, GError **error);
 /* How long a save of so many @bytes should take.  @rate: bytes/s; 0: not
  * known. */
 int64_t qm__engine_save_time(uint64_t bytes, uint64_t rate);

@@ -10,6 +10,7 @@
  * with nobody at work on it, before the question and after.
  */
 #include "config.h"
+#include "libvirt-jobs.h"
 #include <inttypes.h>
 #include <string.h>
 #include "libvirt-jobs.h"
@@ -385,6 +386,7 @@ check_guest(checkup *c, GError **error)
 {
     qm_health last;
 
+    qm__flush_finish(c->e, c->vm.uuid);
     qm__health_read(c->vm.uuid, c->vm.generation, &last);
     if ((!c->level_10 && !qm__passed(last.next_check) &&
          (!read_state(c) || c->runs)) ||

@@ -7,18 +7,22 @@
  * not survive it anyway, and keeps the guest's memory.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <string.h>
 #include "base/refuse.h"
 #include "libvirt-jobs.h"
 #include "virt/vm-busy.h"
 #include "engine/engine-private.h"
+#include "engine/integrity/disk-fingerprints.h"
 
 #define MOVE_WAITS (10 * QM_S)
 #define STOP_WAITS (3 * QM_S)
 #define LOOK_EVERY (500 * QM_MS)
 #define ASK_AGENT  (2 * QM_S) /* it may be silent */
+#define FLUSH_TIME (30 * QM_S)
 
 #define STATUS "{\"execute\":\"guest-fsfreeze-status\"}"
+#define FREEZE "{\"execute\":\"guest-fsfreeze-freeze\"}"
 #define THAW   "{\"execute\":\"guest-fsfreeze-thaw\"}"
 
 bool
@@ -101,4 +105,68 @@ qm__busy_end(qm_engine *e)
                           &why);
     if (!ok)
         qm__engine_report(e, "busy", "%s", why->message);
+}
+
+/* --- flushing ------------------------------------------------------------ */
+
+/* On a connection of its own: a call that hangs makes it useless. */
+static bool
+tell_agent(const qm_engine *e, const uint8_t *uuid, const char *command,
+           int64_t time, GError **error)
+{
+    int64_t deadline = MIN(qm__deadline_in(time), e->t.end);
+    g_autofree char *reply = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(e->params.hypervisor, uuid, deadline, &vm, error) &&
+           qm__vm_agent(vm, command, deadline, &reply, error);
+}
+
+static bool
+thaw(const qm_engine *e, const uint8_t *uuid, int64_t time, GError **error)
+{
+    if (!tell_agent(e, uuid, THAW, time, error))
+        return false;
+    qm__note_remove(uuid, QM_NOTE_FROZEN);
+    return true;
+}
+
+/* The guest is not saved frozen: it would hang on a node whose libvirt cannot
+ * reach its agent. */
+bool
+qm__flush_guest(qm_engine *e, int64_t until)
+{
+    int64_t began = qm__now(), time = MIN(FLUSH_TIME, qm__remaining(until) / 6);
+    const uint8_t *uuid = qm__engine_uuid(e);
+    g_autoptr(GError) why = NULL;
+    bool flushed = false;
+
+    if (!qm__engine_need_xml(e, NULL) || !e->dom->has_agent)
+        return false;
+    if (tell_agent(e, uuid, STATUS, MIN(2 * ASK_AGENT, time), &why) &&
+        qm__note_write(uuid, QM_NOTE_FROZEN, "", &why)) {
+        flushed = tell_agent(e, uuid, FREEZE, time, &why);
+        e->save.frozen = !thaw(e, uuid, time, NULL);
+    }
+    if (flushed)
+        qm__engine_report(e, "flush",
+                          "the guest's file systems in %" PRIi64 " ms",
+                          (qm__now() - began) / QM_MS);
+    else
+        qm__engine_report(e, "flush",
+                          "the guest's file systems are not flushed: %s",
+                          why->message);
+    return flushed;
+}
+
+void
+qm__flush_finish(qm_engine *e, const uint8_t *uuid)
+{
+    g_autofree char *note = qm__note_read(uuid, QM_NOTE_FROZEN);
+    g_autoptr(GError) why = NULL;
+
+    if (note != NULL && !thaw(e, uuid, ASK_AGENT, &why))
+        qm__engine_report(e, "flush",
+                          "the guest's file systems may be frozen: %s",
+                          why->message);
 }

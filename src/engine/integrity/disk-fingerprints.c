@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Fingerprints are taken after QEMU has closed the disks, and only by a stop,
- * so a live migration's downtime includes none of this.
+ * so a live migration's downtime includes none of this.  Whole disks are read
+ * only if the VM stays stopped.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -14,10 +15,14 @@
 #include "disk-fingerprints.h"
 #include "vault/part.h"
 #include "engine/engine-private.h"
+#include "engine/give-way.h"
+#include "engine/state/stop-request.h"
 #include "engine/access/iscsi/gate-client.h"
 
-#define STEP      "fingerprint"
-#define GATE_TIME QM_S /* a gate answers at once, or hangs */
+#define STEP       "fingerprint"
+#define GATE_TIME  QM_S       /* a gate answers at once, or hangs */
+#define TRIAL_TIME (2 * QM_S) /* of reading, before its rate is trusted */
+#define START_PART 4 /* of a start's timeout is for reading whole disks */
 
 static qm_disk_host
 host_of(const qm_engine *e)
@@ -138,6 +143,98 @@ qm__fingerprint_hand_over(qm_engine *e)
                           why->message);
 }
 
+/* --- whole disks --------------------------------------------------------- */
+
+typedef struct {
+    qm_engine *e;
+    int64_t began, until;
+    uint64_t done, total; /* bytes */
+} reading;
+
+/* A stop does not spend its time on a disk that it cannot finish. */
+static bool
+stop_reads_on(void *opaque, size_t bytes, GError **error)
+{
+    reading *r = opaque;
+    double spent = (double) (qm__now() - r->began);
+
+    r->done += bytes;
+    if (spent > TRIAL_TIME && spent * (double) r->total / (double) r->done >
+                                  (double) (r->until - r->began))
+        return qm__fail(error, QM_ERROR_TIMEOUT,
+                        "it is too large to be read in %" PRIi64 " s",
+                        (r->until - r->began) / QM_S);
+    return qm__engine_no_failover(r->e, error);
+}
+
+static bool
+start_reads_on(void *engine, size_t bytes, GError **error)
+{
+    const qm_engine *e = engine;
+
+    if (qm__passed(e->t.work))
+        return qm__fail(error, QM_ERROR_TIMEOUT,
+                        "timed out comparing the disks with the saved state: "
+                        "raise the start timeout");
+    return qm__job_may_continue(engine, error);
+}
+
+static bool
+hash_whole(qm_engine *e, const qm_disk *l, uint64_t size, reading *r,
+           uint8_t *ret_hash, GError **error)
+{
+    qm_disk_host host = host_of(e);
+
+    host.deadline = r != NULL ? r->until : e->t.work;
+    return qm__fingerprint_hash_whole(
+        l, &host, size, r != NULL ? stop_reads_on : start_reads_on,
+        r != NULL ? (void *) r : e, ret_hash, error);
+}
+
+/* NULL: @l needs no reading, or cannot be read. */
+static qm_fingerprint *
+if_incomplete(const qm_disk *l, qm_fingerprints *all)
+{
+    qm_fingerprint *print = qm__fingerprints_entry(all, l);
+
+    return print->sampled && print->taken &&
+                   !qm__fingerprint_is_complete(l, print)
+               ? print
+               : NULL;
+}
+
+/* True: @all has changed. */
+static bool
+read_whole_disks(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
+{
+    reading r = {.e = e};
+    int64_t start_time;
+    bool changed = false;
+
+    QM_EACH_IN (const qm_disk, l, layers)
+        r.total +=
+            if_incomplete(l, all) != NULL ? if_incomplete(l, all)->size : 0;
+    if (r.total == 0 || !qm__stop_may_last(e, &start_time))
+        return false;
+    r.began = qm__now();
+    r.until = MIN(qm__engine_half(e), qm__deadline_in(start_time / START_PART));
+    QM_EACH_IN (const qm_disk, l, layers) {
+        qm_fingerprint *print = if_incomplete(l, all);
+        g_autoptr(GError) why = NULL;
+
+        if (print == NULL)
+            continue;
+        if (!hash_whole(e, l, print->size, &r, print->whole_hash, &why)) {
+            qm__engine_report(e, STEP, "disk %s has only a sample: %s",
+                              l->target, why->message);
+            break;
+        }
+        changed = print->whole = true;
+        print->unchecked = false;
+    }
+    return changed;
+}
+
 /* --- storing ------------------------------------------------------------- */
 
 static bool
@@ -152,22 +249,38 @@ still_saved(const qm_record *record, void *engine, GError **error)
                       qm_state_name(record->state));
 }
 
+/* Whoever has disabled a VM may well work on its disks next, and quickmig stop
+ * promises to save only where that would be noticed. */
+static bool
+needs_proof(qm_engine *e)
+{
+    qm_stop_cause cause = qm__stop_cause(e);
+
+    return (cause == QM_STOP_DISABLED || cause == QM_STOP_KEEP) &&
+           (e->params.stop_by_cause || e->params.stop_action != QM_STOP_SAVE);
+}
+
 static void
 take_all(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
 {
     all->image_id = e->record.image_id;
     all->generation = e->record.generation;
     all->node_id = qm__cluster_self(e->cluster)->id;
+    all->flushed = e->save.flushed;
+    all->frozen = e->save.frozen;
     QM_EACH_IN (const qm_disk, l, layers) {
+        qm_fingerprint *print = qm__fingerprints_entry(all, l);
         qm_disk_host host = host_of(e);
         g_autoptr(GError) why = NULL;
 
-        if (l->use != QM_USE_SHARED &&
-            !qm__fingerprint_take(l, &host, qm__fingerprints_entry(all, l),
-                                  &why))
+        if (l->use == QM_USE_SHARED)
+            continue;
+        if (!qm__fingerprint_take(l, &host, print, &why))
             qm__engine_report(e, STEP,
                               "disk %s: changes will not be detected: %s",
                               l->target, why->message);
+        print->unchecked =
+            !qm__fingerprint_is_complete(l, print) && needs_proof(e);
     }
 }
 
@@ -190,7 +303,8 @@ store(qm_engine *e, GError **error)
     take_all(e, layers, all);
     if ((!qm__vault_acquired(e->vault) &&
          !qm__engine_acquire(e, still_saved, host_of(e).deadline, error)) ||
-        !save(e, all, error))
+        !save(e, all, error) ||
+        (read_whole_disks(e, layers, all) && !save(e, all, error)))
         return false;
     qm__engine_report(e, STEP, "stored in %" PRIi64 " ms",
                       (qm__now() - began) / QM_MS);
@@ -214,6 +328,25 @@ qm__fingerprint_store(qm_engine *e)
 /* --- verifying ----------------------------------------------------------- */
 
 static bool
+compare(qm_engine *e, const qm_disk *l, qm_fingerprint *print, bool same_node,
+        GError **error)
+{
+    qm_disk_host host = host_of(e);
+    uint8_t hash[QM_SAMPLE_HASH];
+
+    if (!qm__fingerprint_compare(l, &host, print, same_node,
+                                 &print->asked_mtime_us, error))
+        return false;
+    if (!print->whole)
+        return true;
+    return hash_whole(e, l, print->size, NULL, hash, error) &&
+           (memcmp(hash, print->whole_hash, sizeof hash) == 0 ||
+            qm__fail(error, QM_ERROR_MISMATCH, QM_DISK_CHANGED, l->target,
+                     "other content", l->name));
+}
+
+/* Sets the entry's @asked if the layer may have changed. */
+static bool
 verify_layer(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
              GError **error)
 {
@@ -221,20 +354,47 @@ verify_layer(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
     bool same_node = all->node_id == qm__cluster_self(e->cluster)->id;
     qm_fingerprint *print = qm__fingerprints_entry(all, l);
 
-    if (!print->taken)
-        return true;
     /* An interrupted restore has reserved the disks without writing. */
     if (all->generation != e->record.generation)
         print->holder = 0;
-    for (;;) {
-        qm_disk_host host = host_of(e);
+    print->asked_mtime_us = print->mtime_us;
+    while (print->taken) {
         g_autoptr(GError) why = NULL;
 
-        if (qm__fingerprint_check(l, &host, print, same_node, &why))
-            return true;
+        if (compare(e, l, print, same_node, &why))
+            break;
         if (!l->gated || !qm__patience_again(&patience, why))
             return qm__propagate(error, &why);
     }
+    print->asked = print->unchecked || print->asked_mtime_us != print->mtime_us;
+    return true;
+}
+
+/* A resume would corrupt a disk that has changed.  A boot would lose what only
+ * the memory holds, and only the administrator knows which is the case. */
+static bool
+decide_doubt(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
+             qm_fault *ret_fault, GError **error)
+{
+    const char *vm =
+        e->resource != NULL ? e->resource : qm_vault_get_info(e->vault)->name;
+    g_autofree char *doubt = g_strdup_printf(
+        "disk %s may have changed after the memory was saved (%s): %s",
+        l->target,
+        qm__fingerprints_entry(all, l)->unchecked
+            ? "it could not be read in full"
+            : "other modification time",
+        l->name);
+
+    *ret_fault = all->flushed ? QM_FAULT_IMAGE : QM_FAULT_HOST;
+    if (all->flushed)
+        return qm__fail(error, QM_ERROR_MISMATCH, "%s", doubt);
+    return save(e, all, error) &&
+           qm__refuse(
+               error,
+               "%s. Either boot it (quickmig discard %s), or confirm that the "
+               "disk is unchanged (quickmig vault edit %s --noted-disks)",
+               doubt, vm, vm);
 }
 
 bool
@@ -242,6 +402,7 @@ qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error)
 {
     g_autoptr(qm_fingerprints) all = NULL;
     g_autoptr(GPtrArray) layers = NULL;
+    const qm_disk *doubtful = NULL;
     int64_t began = qm__now();
     GError *why = NULL;
 
@@ -251,15 +412,61 @@ qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error)
         return true;
     if (!list_chains(e, &layers, error))
         return false;
-    for (guint i = 0; i < layers->len; i++) {
-        if (verify_layer(e, layers->pdata[i], all, &why))
-            continue;
-        *ret_fault = g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH)
-                         ? QM_FAULT_IMAGE
-                         : QM_FAULT_HOST;
-        return qm__propagate(error, &why);
+    QM_EACH_IN (const qm_disk, l, layers) {
+        if (!verify_layer(e, l, all, &why)) {
+            *ret_fault = why->code == QM_ERROR_MISMATCH    ? QM_FAULT_IMAGE
+                         : why->code == QM_ERROR_CANCELLED ? QM_FAULT_OTHER
+                                                           : QM_FAULT_HOST;
+            return qm__propagate(error, &why);
+        }
+        if (doubtful == NULL && qm__fingerprints_entry(all, l)->asked)
+            doubtful = l;
     }
+    if (doubtful != NULL)
+        return decide_doubt(e, doubtful, all, ret_fault, error);
     qm__engine_report(e, STEP, "verified in %" PRIi64 " ms",
                       (qm__now() - began) / QM_MS);
-    return true;
+    return !all->frozen ||
+           qm__note_write(qm__engine_uuid(e), QM_NOTE_FROZEN, "", error);
+}
+
+/* --- the administrator's answer ------------------------------------------- */
+
+/* NULL: no start has asked about this saved state. */
+static qm_fingerprints *
+load_confirmed(qm_vault *vault, const qm_record *record)
+{
+    g_autoptr(qm_fingerprints) all = NULL;
+    g_autoptr(GBytes) data = NULL;
+    uint64_t generation;
+
+    if (record->state == QM_STATE_SAVED &&
+        qm__part_read(vault, QM_PART_FINGERPRINT, &data, &generation, NULL) &&
+        data != NULL)
+        all = qm__fingerprints_in(data);
+    return all != NULL && all->image_id == record->image_id &&
+                   qm__fingerprints_confirm(all)
+               ? g_steal_pointer(&all)
+               : NULL;
+}
+
+bool
+qm__fingerprint_is_in_doubt(qm_vault *vault, const qm_record *record)
+{
+    g_autoptr(qm_fingerprints) all = load_confirmed(vault, record);
+
+    return all != NULL;
+}
+
+bool
+qm__fingerprint_confirm(qm_vault *vault, const qm_record *record,
+                        GError **error)
+{
+    g_autoptr(qm_fingerprints) all = load_confirmed(vault, record);
+    g_autoptr(GBytes) data = all != NULL ? qm__fingerprints_out(all) : NULL;
+
+    return data == NULL ||
+           qm__part_write(vault, QM_PART_FINGERPRINT,
+                          g_bytes_get_data(data, NULL), g_bytes_get_size(data),
+                          record->generation, error);
 }

@@ -18,8 +18,18 @@ void qm__fingerprint_hand_over(qm_engine *e);
 /* At the end of a stop: if this node has left the VM saved, stores the
  * fingerprint.  A failure is only logged; failing a stop fences the node. */
 void qm__fingerprint_store(qm_engine *e);
-/* Before a restore.  QM_FAULT_IMAGE: a disk has changed.  A saved state without
- * a fingerprint passes. */
+/* Before a restore.  QM_FAULT_IMAGE: a disk has changed, or may have and the
+ * memory holds no unwritten data.  If it may hold some: REFUSED with
+ * QM_FAULT_HOST, until qm__fingerprint_confirm().  A saved state without a
+ * fingerprint passes. */
 bool qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error);
+/* Was a start refused like that?  @record: the vault's. */
+bool qm__fingerprint_is_in_doubt(qm_vault *vault, const qm_record *record);
+/* Lets the next start resume on those disks.  @vault is acquired. */
+bool qm__fingerprint_confirm(qm_vault *vault, const qm_record *record,
+                             GError **error);
+
+/* A note: the guest's file systems may be frozen by the flush before a save. */
+#define QM_NOTE_FROZEN "frozen"
 
 #endif

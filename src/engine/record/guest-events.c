@@ -34,11 +34,17 @@ is_failed_boot(const qm_engine *e, const qm_record *before,
 }
 
 static bool
+is_meant_to_end(qm_engine *e)
+{
+    return e->params.stop_action != QM_STOP_SAVE ||
+           qm__stop_prefers_shutdown(e);
+}
+
+static bool
 was_wanted(qm_engine *e)
 {
     return qm__local_failure_age(qm__engine_uuid(e)) == 0 &&
-           ((qm__same(e->action, "stop") &&
-             e->params.stop_action != QM_STOP_SAVE) ||
+           ((qm__same(e->action, "stop") && is_meant_to_end(e)) ||
             e->params.stays_off || qm__stop_request_apply(e));
 }
 
@@ -50,11 +56,11 @@ blind_stop_detail(uint64_t generation)
 }
 
 void
-qm__engine_record_blind_stop(const qm_engine *e, uint64_t generation)
+qm__engine_record_blind_stop(qm_engine *e, uint64_t generation)
 {
     g_autofree char *detail = blind_stop_detail(generation);
 
-    if (e->scheduled && e->params.stop_action != QM_STOP_SAVE)
+    if (e->scheduled && is_meant_to_end(e))
         (void) qm__ev_post(QM_EV_VM_STOPPED, e->resource, NULL, detail);
 }
 

@@ -16,6 +16,6 @@ void qm__engine_record_boot(const qm_engine *e);
 
 /* The record of that @generation stays RUNNING, although the guest was stopped.
  */
-void qm__engine_record_blind_stop(const qm_engine *e, uint64_t generation);
+void qm__engine_record_blind_stop(qm_engine *e, uint64_t generation);
 
 #endif

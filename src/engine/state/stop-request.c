@@ -9,11 +9,15 @@
 #include <inttypes.h>
 #include <string.h>
 #include "pacemaker/cib.h"
+#include "pacemaker/node-keys.h"
+#include "pacemaker/simulate/schedule.h"
 #include "stop-request.h"
 #include "engine/engine-private.h"
 
 #define VALID_S    900 /* Pacemaker may have other work to finish first */
 #define QUERY_TIME (3 * QM_S)
+#define START_TIME (180 * QM_S) /* as the meta-data advises */
+#define KEEP       "keep"
 
 static const char *const names[] = {
     [QM_STOP_SAVE] = "save",
@@ -89,6 +93,164 @@ qm__stop_request_apply(qm_engine *e)
                           names[e->params.stop_action]);
     return true;
 }
+
+/* --- the cause ------------------------------------------------------------ */
+
+char *
+qm__stop_request_keep(uint64_t generation, int64_t now_s)
+{
+    return g_strdup_printf(KEEP ":%" PRIu64 ":%" PRIi64, generation,
+                           now_s + VALID_S);
+}
+
+bool
+qm__stop_request_keeps(const char *request)
+{
+    return request != NULL && g_str_has_prefix(request, KEEP ":");
+}
+
+/* A save loses nothing, so one condition is enough: the stop may be postponed
+ * for hours, or follow a migration that was in progress. */
+static bool
+asks_to_keep(const char *request, uint64_t generation, int64_t now_s)
+{
+    g_auto(GStrv) fields = g_strsplit(request != NULL ? request : "", ":", 4);
+
+    return qm__stop_request_keeps(request) && g_strv_length(fields) == 3 &&
+           (g_ascii_strtoull(fields[1], NULL, 10) == generation ||
+            g_ascii_strtoll(fields[2], NULL, 10) >= now_s);
+}
+
+qm_stop_cause
+qm__stop_cause_find(const qm_cib *cib, const char *resource,
+                    uint64_t generation, int64_t now_s)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
+
+    if (!qm__cib_is_stopped(cib, r))
+        return qm__cib_flag(cib, "stop-all-resources", false)
+                   ? QM_STOP_LASTING
+                   : QM_STOP_BY_CLUSTER;
+    return asks_to_keep(qm__attr(r->meta, QM_STOP_REQUEST), generation, now_s)
+               ? QM_STOP_KEEP
+               : QM_STOP_DISABLED;
+}
+
+/* Not if it was renamed, or if the agent is called by hand. */
+static bool
+was_deleted(const qm_engine *e, const qm_cib *cib)
+{
+    QM_EACH (r, cib->primitives)
+        if (r->vm && qm__same(qm__rsc_param(r, "vault"), e->params.vault))
+            return false;
+    return qm__cib_action(cib, e->resource, qm__cluster_self(e->cluster)->name,
+                          "last") != NULL;
+}
+
+/* Only Pacemaker knows which of several target-roles a rule selects. */
+static bool
+is_role_certain(const qm_engine *e, const qm_cib *own, int64_t deadline)
+{
+    g_autoptr(qm_status) status = NULL;
+    const qm_status_rsc *r = NULL;
+
+    if (strstr(own->text, "<rule") == NULL)
+        return true;
+    if (qm__status_load(deadline, &status, NULL))
+        r = qm__status_primitive(status, e->resource);
+    return r != NULL && !qm__status_is_wanted(r);
+}
+
+bool
+qm__stop_always_saves(int64_t deadline)
+{
+    g_autoptr(GArray) nodes = NULL;
+
+    return !qm__node_keys_read(deadline, &nodes, NULL) ||
+           qm__node_keys_old(nodes, "") != NULL;
+}
+
+/* Is the rest of the CIB irrelevant? */
+static bool
+is_complete(const qm_cib *own, const char *resource)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(own, resource);
+
+    return r != NULL && !qm__cib_is_stopped(own, r) &&
+           strstr(own->text, " template=") == NULL &&
+           strstr(own->text, " id-ref=") == NULL;
+}
+
+static qm_stop_cause
+query_cause(qm_engine *e)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autoptr(qm_cib) own = NULL;
+    g_autoptr(qm_cib) all = NULL;
+    qm_stop_cause cause;
+
+    if (e->resource == NULL || e->cluster == NULL ||
+        !qm__cib_load_resource(e->resource, deadline, &own, NULL) ||
+        (!is_complete(own, e->resource) && !qm__cib_load(deadline, &all, NULL)))
+        return QM_STOP_BY_CLUSTER;
+    if (all != NULL && qm__cib_primitive(all, e->resource) == NULL)
+        cause = was_deleted(e, all) ? QM_STOP_DISABLED : QM_STOP_BY_CLUSTER;
+    else
+        cause =
+            qm__stop_cause_find(all != NULL ? all : own, e->resource,
+                                e->record.generation, g_get_real_time() / QM_S);
+    if (cause != QM_STOP_DISABLED)
+        return cause;
+    if (!is_role_certain(e, own, deadline))
+        return QM_STOP_BY_CLUSTER;
+    return qm__stop_always_saves(deadline) ? QM_STOP_LASTING : cause;
+}
+
+qm_stop_cause
+qm__stop_cause(qm_engine *e)
+{
+    if (e->save.cause == QM_STOP_NOT_QUERIED)
+        e->save.cause = query_cause(e);
+    return e->save.cause;
+}
+
+bool
+qm__stop_prefers_shutdown(qm_engine *e)
+{
+    return e->params.stop_by_cause && qm__stop_cause(e) == QM_STOP_DISABLED;
+}
+
+static bool
+starts_again(const qm_cib *cib, const char *resource)
+{
+    g_autoptr(GRefString) text = g_ref_string_new(cib->text);
+    g_autoptr(qm_schedule) schedule = NULL;
+    const qm_primitive *p = NULL;
+
+    if (qm__schedule_compute(text, &schedule, NULL))
+        p = g_hash_table_lookup(schedule->by_id, resource);
+    return p != NULL && p->nodes->len > 0;
+}
+
+bool
+qm__stop_may_last(qm_engine *e, int64_t *ret_start_time)
+{
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *r = NULL;
+
+    *ret_start_time = START_TIME;
+    if (e->resource != NULL &&
+        qm__cib_load(qm__engine_call(e, qm__deadline_in(QUERY_TIME)), &cib,
+                     NULL))
+        r = qm__cib_primitive(cib, e->resource);
+    if (r == NULL)
+        return true;
+    *ret_start_time = qm__cib_op_timeout(cib, qm__rsc_op(r, "start")) * QM_MS;
+    return qm__stop_cause(e) != QM_STOP_BY_CLUSTER ||
+           !starts_again(cib, e->resource);
+}
+
+/* --- an abandoned migration ---------------------------------------------- */
 
 void
 qm__stop_keep_arrival(qm_engine *e)

@@ -4,11 +4,15 @@
 #define QM_STOP_REQUEST_H
 
 /*
- * A request of "quickmig shutdown", "poweroff" or "reboot", which overrides
+ * Who wants a stop.  Pacemaker does not tell its agents, so the CIB has to.
+ *
+ * A request of "quickmig shutdown", "poweroff" or "reboot" overrides
  * stop_action for one stop.  It is a meta attribute of the resource:
- * "ACTION:GENERATION:EXPIRY", the last in seconds since 1970.
+ * "ACTION:GENERATION:EXPIRY", the last in seconds since 1970.  The ACTION of
+ * "quickmig stop" is "keep".  It overrides nothing, and only distinguishes that
+ * command from "crm resource stop".
  */
-#include "engine/engine.h"
+#include "engine/job-state.h"
 #include "pacemaker/model/cib-model.h"
 
 #define QM_STOP_REQUEST "quickmig-stop"
@@ -22,6 +26,26 @@ qm__stop_request_find(const qm_cib *cib, const char *resource,
 /* Reads the CIB.  true: there is a request for e->record's generation, and
  * e->params.stop_action is set to it. */
 bool qm__stop_request_apply(qm_engine *e);
+
+/* The value for quickmig stop.  @generation 0: unknown.  The caller frees. */
+char *qm__stop_request_keep(uint64_t generation, int64_t now_s);
+/* Is @request (may be NULL) such a value? */
+bool qm__stop_request_keeps(const char *request);
+/* Why @resource, which is configured, is stopped.  Rules are not evaluated.
+ * Pure. */
+qm_stop_cause qm__stop_cause_find(const qm_cib *cib, const char *resource,
+                                  uint64_t generation, int64_t now_s);
+/* True while a node may run release 0.5.0.  Its quickmig stop promises a save,
+ * and cannot be distinguished from crm resource stop. */
+bool qm__stop_always_saves(int64_t deadline);
+/* Reads the CIB, once for each stop. */
+qm_stop_cause qm__stop_cause(qm_engine *e);
+/* Does stop_action=auto try a shutdown first? */
+bool qm__stop_prefers_shutdown(qm_engine *e);
+/* Asks Pacemaker's scheduler if the cause does not tell.  False: it starts the
+ * VM again right after this stop.  @ret_start_time: the timeout of that start,
+ * µs. */
+bool qm__stop_may_last(qm_engine *e, int64_t *ret_start_time);
 
 /* If Pacemaker chooses another destination during a migration, it stops the VM
  * on the first one, where a worker may have resumed the guest already.  This

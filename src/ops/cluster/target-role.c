@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "pacemaker/change.h"
 #include "pacemaker/rest.h"
 #include "engine/state/stop-request.h"
 #include "pacemaker/edit/temporary.h"
@@ -28,6 +29,12 @@ read_resource(const qm_op_context *ctx, const char *resource, qm_draft **ret,
     return true;
 }
 
+static const char *
+request_of(const qm_cib *cib, const char *resource)
+{
+    return qm__attr(qm__cib_primitive(cib, resource)->meta, QM_STOP_REQUEST);
+}
+
 /* Removes its own role, so that it inherits its group's, unless that one is
  * Stopped. */
 bool
@@ -35,14 +42,34 @@ qm__role_start(const qm_op_context *ctx, const char *resource, GError **error)
 {
     g_autoptr(qm_draft) d = NULL;
     g_autoptr(qm_cib) without = NULL;
+    bool ok;
 
     if (!read_resource(ctx, resource, &d, error))
         return false;
     qm__draft_set_meta(d, resource, ROLE, NULL);
     without = qm__draft_model(d);
     if (qm__cib_is_stopped(without, qm__cib_primitive(without, resource)))
-        return qm__resource_set(resource, true, ROLE, "Started", error);
-    return !qm__draft_changed(d) || qm__resource_unset(resource, ROLE, error);
+        ok = qm__resource_set(resource, true, ROLE, "Started", error);
+    else
+        ok = !qm__draft_changed(d) || qm__resource_unset(resource, ROLE, error);
+    if (ok && qm__stop_request_keeps(request_of(without, resource)))
+        qm__role_forget_keep(ctx, resource, request_of(without, resource));
+    return ok;
+}
+
+void
+qm__role_forget_keep(const qm_op_context *ctx, const char *resource,
+                     const char *request)
+{
+    g_autofree char *xpath =
+        g_strdup_printf("/cib/configuration/resources//primitive[@id='%s']/"
+                        "meta_attributes/nvpair[@name='" QM_STOP_REQUEST "']",
+                        resource);
+    g_autoptr(GPtrArray) values = g_ptr_array_new();
+
+    g_ptr_array_add(values, (gpointer) request);
+    (void) qm__cib_remove_all(xpath, "@value", values, qm__op_deadline(ctx),
+                              NULL); /* else it expires */
 }
 
 static bool
@@ -60,7 +87,9 @@ update(const qm_op_context *ctx, const char *resource, bool stop,
         !qm__same(qm__attr(qm__cib_primitive(cib, resource)->meta, ROLE),
                   "Stopped"))
         qm__draft_set_meta(d, resource, ROLE, "Stopped");
-    qm__draft_set_meta(d, resource, QM_STOP_REQUEST, request);
+    /* A pending stop that found the role alone would shut the guest down. */
+    if (stop || !qm__stop_request_keeps(request_of(cib, resource)))
+        qm__draft_set_meta(d, resource, QM_STOP_REQUEST, request);
     *ret_changed = qm__draft_changed(d);
     return qm__draft_commit(d, error);
 }

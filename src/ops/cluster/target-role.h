@@ -22,8 +22,12 @@ bool qm__role_shut_down_for_now(const qm_op_context *ctx, const char *resource,
                                 const char *node, uint64_t generation,
                                 GError **error);
 /* Removes the request and temporary settings of an earlier command, and waits
- * until the resource has its configured parameters again. */
+ * until the resource has its configured parameters again.  The request of
+ * quickmig stop stays as long as its role. */
 bool qm__role_withdraw(const qm_op_context *ctx, const char *resource,
                        int64_t deadline, GError **error);
+/* Removes that @request, unless a later command has replaced it. */
+void qm__role_forget_keep(const qm_op_context *ctx, const char *resource,
+                          const char *request);
 
 #endif

@@ -6,6 +6,7 @@
 #include "disk-overrides.h"
 #include "ops/lookup/vault-access.h"
 #include "engine/data/image-stamps.h"
+#include "engine/integrity/disk-fingerprints.h"
 
 /* --- showing ------------------------------------------------------------- */
 
@@ -106,7 +107,8 @@ change(const qm_op_context *ctx, qm_vault *vault, qm_source_note *note,
         g_clear_pointer(&note->data.journal, g_strfreev);
     }
     note->generation = record.generation;
-    return qm__source_note_write(vault, note, error);
+    return qm__source_note_write(vault, note, error) &&
+           (old || qm__fingerprint_confirm(vault, &record, error));
 }
 
 bool
@@ -115,14 +117,18 @@ qm__disk_overrides_resolve(const qm_op_context *ctx, qm_vault *vault, bool old,
 {
     g_autoptr(qm_source_note) note = NULL;
     g_autoptr(GError) why = NULL;
+    qm_record record;
     bool any;
 
+    if (!qm_vault_read_record(vault, &record, error))
+        return false;
     if (!qm__source_note_read(vault, &note, &why)) {
         if (!old || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
             return qm__propagate(error, &why);
         note = qm__source_note_new(); /* replaces a damaged one */
     }
-    any = (!old && (note->data.bases != NULL || note->data.journal != NULL)) ||
+    any = (!old && (note->data.bases != NULL || note->data.journal != NULL ||
+                    qm__fingerprint_is_in_doubt(vault, &record))) ||
           note->disks->len > 0 || why != NULL;
     if (any && !change(ctx, vault, note, old, error))
         return false;

@@ -122,11 +122,8 @@ translate(qm_protect_result *p, const qm_cib *cib, GStrvBuilder *pairs,
                             g_strdup("force_stop: set stop_action=poweroff"));
     } else if (params->stop_action == QM_STOP_POWEROFF) {
         return "poweroff";
-    } else if (qm__vd_param(resource, "snapshot") == NULL) {
-        qm__op_warn(p->ctx,
-                    "a stop of %s will save its memory instead of shutting it "
-                    "down, unless you set stop_action=shutdown",
-                    p->before->id);
+    } else if (qm__vd_param(resource, "snapshot") != NULL) {
+        return "save";
     }
     return NULL;
 }

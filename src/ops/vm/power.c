@@ -27,9 +27,13 @@
 #include "ops/diagnose/share-status.h"
 #include "ops/cluster/target-role.h"
 #include "ops/remote/vault-contents.h"
+#include "disk/fingerprint.h"
+#include "vault/vm-disks.h"
+#include "virt/disk-host.h"
 
 #define CALL   (20 * QM_S)
 #define RELOAD (60 * QM_S)
+#define SETTLE (5 * QM_S)
 
 static bool
 begin(qm_power *p, GError **error)
@@ -145,17 +149,79 @@ check_can_save(const qm_power *p, GError **error)
     return qm__refuse_if_lost(p->id, why, error);
 }
 
+/* The first disk whose change could go unnoticed; NULL: none, or unknown.  The
+ * start checks that again. */
+static char *
+find_blind_disk(const qm_power *p)
+{
+    qm_disk_host host =
+        qm__disk_host(p->target->hypervisor, qm__op_deadline(p->ctx));
+    g_auto(qm_vault_contents) contents = {0};
+    g_autoptr(qm_source_note) note = NULL;
+    g_autoptr(GPtrArray) layers = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (p->known && qm__vm_ref_open(p->ctx, p->target, 0, &vault, NULL))
+        (void) qm__source_note_read(vault, &note, NULL); /* else the XML's */
+    if (!qm__op_vault_contents(p->ctx, p->target, QM_CONTENTS_XML, &contents,
+                               NULL) ||
+        !qm__vm_disks(contents.xml, note, QM_DISKS_PLUGGED, &layers, NULL))
+        return NULL;
+    qm__disk_complete_chains(layers, &host);
+    QM_EACH_IN (const qm_disk, l, layers)
+        if (l->use != QM_USE_SHARED && !qm__disk_shows_writes(l, &host))
+            return g_strdup(l->target);
+    return NULL;
+}
+
+/* Returns its request; NULL: none.  @ret_saves: the memory is to be saved. */
+static char *
+plan_stop(qm_power *p, bool *ret_saves)
+{
+    g_autoptr(qm_config) config = NULL;
+    g_autofree char *disk = NULL;
+    bool known =
+        qm__cluster_config(p->id, qm__op_deadline(p->ctx), &config, NULL);
+    const qm_params *params = qm__config_params(config);
+
+    *ret_saves = known && params->stop_action == QM_STOP_SAVE;
+    if (!params->stop_by_cause)
+        return NULL;
+    if (known && p->changed)
+        disk = find_blind_disk(p);
+    if (disk == NULL || qm__stop_always_saves(qm__op_deadline(p->ctx))) {
+        qm__power_report(p, p->changed ? "saving its memory" : NULL);
+        return qm__stop_request_keep(p->known ? p->record.generation : 0,
+                                     g_get_real_time() / QM_S);
+    }
+    qm__op_progress(
+        p->ctx,
+        "%s: shutting the guest down, because a change of disk %s could go "
+        "unnoticed while its memory is saved",
+        p->name, disk);
+    *ret_saves = false;
+    return NULL;
+}
+
 static bool
 stop(qm_power *p, GError **error)
 {
+    g_autofree char *request = NULL;
+    bool saves;
+
     p->changed = !qm__power_is_nowhere(p);
     if (!check_can_save(p, error) ||
-        !qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||
-        !qm__resource_set(p->id, true, "target-role", "Stopped", error) ||
-        !await_stop(p, error))
+        !qm__role_withdraw(p->ctx, p->id, p->deadline, error))
         return false;
-    if (p->changed && p->known && p->record.state == QM_STATE_OFF &&
-        has_stop_action(p, QM_STOP_SAVE))
+    request = plan_stop(p, &saves);
+    if (!qm__role_stop(p->ctx, p->id, request, error) || !await_stop(p, error))
+        return false;
+    /* Pacemaker may have been about to start it. */
+    if (request != NULL &&
+        (p->changed ||
+         qm__cluster_await_rest_of(p->id, qm__deadline_in(SETTLE), NULL)))
+        qm__role_forget_keep(p->ctx, p->id, request);
+    if (p->changed && p->known && p->record.state == QM_STATE_OFF && saves)
         qm__op_warn(p->ctx,
                     "%s: its memory was NOT saved: %s; see the log of the node "
                     "that ran it",

@@ -11,7 +11,7 @@
 
 typedef enum {
     QM_POWER_START,
-    QM_POWER_STOP, /* as the resource's stop_action says */
+    QM_POWER_STOP, /* as stop_action says; auto: by the VM's disks */
     QM_POWER_SHUTDOWN,
     QM_POWER_POWEROFF,
     QM_POWER_REBOOT,

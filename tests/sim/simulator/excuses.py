@@ -16,6 +16,7 @@ LAST_STOP_YIELDS = 30           # to a failover that waits for it
 RECONNECT_LIMIT = 120           # the parameter's default
 
 COLD_COMMANDS = "poweroff", "shutdown", "reboot"
+DISABLES = ["-p", "target-role", "-v", "Stopped"]
 UNMANAGES = ("nvpair[@name='is-managed' and @value='false' or "
              "@name='maintenance' and @value='true' or "
              "@name='maintenance-mode' and @value='true']")
@@ -40,6 +41,7 @@ class Excuses:
         self.cluster = world.availability
         self.destroyed = set()          # VMs whose memory a fault has taken
         self.asked_off = set()          # VMs
+        self.disabled = set()           # VMs, by crm_resource
         self.protected = set()          # VMs whose protect has succeeded
         self.named = set()              # all words of commands
         self.all_named = False
@@ -105,6 +107,8 @@ class Excuses:
                     any(map(self.cluster.is_unclean,
                             self.world.nodes.values())))
         latest = self.world.guest(vm).latest
+        if vm in self.disabled and not self.cluster.is_wanted(vm):
+            self.asked_off.add(vm)
         yield job.ended, timeout / 3
         if (not self.cluster.works(node) and self.cluster.is_leaving(node) and
                 (not job.ended() or holds_up_failover())):
@@ -122,6 +126,8 @@ class Excuses:
     @contextlib.contextmanager
     def command(self, argv, job):
         verb, vm = (*argv, "", "")[1:3]
+        if list(argv[-4:]) == DISABLES:
+            self.disabled.add(argv[-5])
         guest = self.world.guests.get(vm)
         boots = guest and guest.boots
         self.named.update(re.findall(r"[\w.-]+", " ".join(argv)))
@@ -157,6 +163,8 @@ class Excuses:
 
     def resuming(self, guest):
         self.destroyed.discard(guest.name)
+        if self.cluster.is_wanted(guest.name):
+            self.disabled.discard(guest.name)
 
     def booting(self, guest):
         vm = guest.name
@@ -165,5 +173,7 @@ class Excuses:
                 self.fail(f"{vm} loses its memory without a cause")
             self.world.inbox.unplanned[vm] += 1
         self.destroyed.discard(vm)
+        if self.cluster.is_wanted(vm):
+            self.disabled.discard(vm)
         if not self.is_being_shut_down(vm):
             self.asked_off.discard(vm)

@@ -23,6 +23,7 @@ class Guest:
         self.broken_on = ()             # nodes where its QEMU does not start
         self.pieces = 8                 # of memory: more than a pipe holds
         self.slowness = 1               # of copies and shutdowns
+        self.deaf = False               # to the power button
         self.exit_time = 0              # of its QEMU, seconds
         self.blockers = []              # of migration, as QEMU lists them
 

@@ -32,6 +32,8 @@ KINDS = (
     (1, "break {vm} {node}", "repair {vm}"),
     (7, "{at}: quickmig move {vm} {node} --yes &", None),
     (4, "{at}: quickmig stop {vm} &", "{at}: quickmig start {vm} &"),
+    (2, "{at}: crm_resource --meta -r {vm} -p target-role -v Stopped &",
+     "{at}: quickmig start {vm} &"),
     (1, "{at}: quickmig shutdown {vm} &", "{at}: quickmig start {vm} &"),
     (1, "{at}: quickmig poweroff {vm} &", "{at}: quickmig start {vm} &"),
     (1, "{at}: quickmig reboot {vm} &", None),

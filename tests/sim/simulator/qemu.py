@@ -154,7 +154,7 @@ class Qemu:
     def shut_down(self):
         yield 0.1 * self.guest.slowness
         yield lambda: not self.node.cut
-        if self.runs():
+        if self.runs() and not self.guest.deaf:
             self.host.notify(self, GUEST_SHUTDOWN)
             self.end(SHUT_DOWN)
 

@@ -310,6 +310,9 @@ class Steps:
     def do_linger(self, name, seconds):
         self.world.guest(name).exit_time = int(seconds)
 
+    def do_deaf(self, name):
+        self.world.guest(name).deaf = True
+
     def do_slow(self, name, factor):
         self.world.guest(name).slowness = int(factor)
 
