@@ -14,7 +14,7 @@ FIXTURES=("$@")
 POOLS="//cluster_property_set[nvpair[starts-with(@name, 'quickmig-pool-')]]"
 # These describe the storage, the clock or the program, and are not stored.
 UNSTORED='.size, .image_capacity, .reservation, .schedule.next, .schedule.next_us,
-    .pools[]?.free, .events[]?.text'
+    .pools[]?.free, .pools[]?.orphans, .events[]?.text'
 
 # Every value in the file is in COMMAND's output, at the same place.
 reads_same() { # FILE COMMAND...; with VARIABLE in its environment
