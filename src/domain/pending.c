@@ -60,6 +60,8 @@ omits_attribute(const xmlNode *n, const xmlChar *name, unsigned omit)
         return false;
     if (xmlStrEqual(name, BAD_CAST "bridge"))
         return xmlHasProp(n, BAD_CAST "network") != NULL;
+    if (xmlStrEqual(name, BAD_CAST "cache")) /* see edit/error-policy.h */
+        return qm__walk_has(n, "cache", "none");
     return is_one_of(name, run);
 }
 

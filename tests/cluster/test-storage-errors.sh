@@ -63,10 +63,13 @@ has_event() { # TYPE
         '[.. | objects | select(.type? == $type and .subject? == $vm)] | length > 0' >/dev/null
 }
 
-has_failed_twice() {
-    saw_no_error
+has_retried_twice() {
+    log_count_exceeds "$HOST" "$VM.*it retries the request" 1 || [[ $(qemu_pid) != "$PID" ]]
+}
+
+keeps_waiting() {
+    lab_wait_until 40 has_retried_twice || die "the guest does not retry"
     [[ $(qemu_pid) == "$PID" ]] || die "QEMU was replaced"
-    log_count_exceeds "$HOST" "$VM.*it retries the request" 1
 }
 
 is_reported() {
@@ -99,14 +102,25 @@ protect_running() { # NAME SED_SCRIPT [OPTION...] of vm-xml
     watch_guest "$1"
 }
 
-step_share_loses_locks() {
+protect_on_share() {
+    [[ ${VM:-} != web ]] || return 0
     vm_disk_create web file >/dev/null
     protect_running web '' --disk-file "$SHARED/web.img"
+}
+
+has_noticed_loss() {
+    log_count_exceeds n1 'locked again' 0 || grep -aq DISKERR "$(guest_console web)"
+}
+
+step_share_loses_locks() {
+    protect_on_share
     share_cut_off n1
     lab share resume
-    lab_wait_until 40 log_count_exceeds n1 'locked again' 0 || has_met_error
+    lab_wait_until 40 has_noticed_loss || die "the locks are not renewed"
+    saw_no_error
     resumed_in_place
     [[ $PREVIEW == *'migrate the guest to another node and back'* ]] || die "$PREVIEW"
+    [[ $(vm_record web 'pending | length') == 0 ]] || die "its settings count as edits"
 }
 
 is_paused_for() { # SECONDS; since PAUSED_AT
@@ -114,6 +128,7 @@ is_paused_for() { # SECONDS; since PAUSED_AT
 }
 
 step_share_full() {
+    protect_on_share
     lab share fill
     waits
     PAUSED_AT=$SECONDS
@@ -125,6 +140,7 @@ step_share_full() {
 
 # It stays silent for longer than any action waits for it.
 step_late_agent() {
+    protect_on_share
     ask_agent guest-set-time '{"time":1000000000000000000}'
     ask_agent lab-silent "{\"ms\":$(((15 + 3 * LAB_PATIENCE) * 1000))}"
     vm_move "$VM" n2
@@ -149,8 +165,8 @@ step_block_device() {
     trap 'code=$?; blockdev --setrw '"$loop"'; (exit $code) && :; cluster_down' EXIT
     blockdev --setro "$loop"
     waits
+    keeps_waiting
     is_reported
-    lab_wait_until 40 has_failed_twice || die "the guest does not retry"
     blockdev --setrw "$loop"
     trap cluster_down EXIT
     resumed_in_place
@@ -176,8 +192,8 @@ step_lun_fails_writes() {
     start_on_lun db
     set_read_only 1
     waits
+    keeps_waiting
     is_reported
-    lab_wait_until 40 has_failed_twice || die "the guest does not retry"
     set_read_only 0
     resumed_in_place
     clock_is_set
