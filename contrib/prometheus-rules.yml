@@ -39,7 +39,7 @@ groups:
       - alert: QuickmigVmWaitingForStorage
         expr: max by (resource) (quickmig_vm_waiting_for_storage) == 1
       - alert: QuickmigGuestUnhealthy
-        expr: quickmig_vm_health{quickmig_vm_health=~"unresponsive|unhealthy|crashed|paused|no-storage"} == 1
+        expr: quickmig_vm_health{quickmig_vm_health=~"unresponsive|unhealthy|crashed|paused|no-storage|unchecked"} == 1
       - alert: QuickmigUplinkDown
         expr: max by (instance) (quickmig_vm_no_carrier) == 1
       - alert: QuickmigBackupFailed

@@ -210,9 +210,9 @@ static void
 guest_health(GString *out, const GArray *vms)
 {
     static const qm_guest_health states[] = {
-        QM_GUEST_UNKNOWN,   QM_GUEST_GOOD,     QM_GUEST_SILENT,
-        QM_GUEST_FAILING,   QM_GUEST_PANICKED, QM_GUEST_IO_ERROR,
-        QM_GUEST_NO_STORAGE};
+        QM_GUEST_UNKNOWN,    QM_GUEST_GOOD,     QM_GUEST_SILENT,
+        QM_GUEST_FAILING,    QM_GUEST_PANICKED, QM_GUEST_IO_ERROR,
+        QM_GUEST_NO_STORAGE, QM_GUEST_UNCHECKED};
 
     metrics_family(out, "vm_health", "gauge", NULL,
                    "Health of a guest on this node.");

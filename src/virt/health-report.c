@@ -38,6 +38,9 @@ static const struct {
     [QM_GUEST_IO_ERROR] = {"paused", "paused", "paused by an I/O error"},
     [QM_GUEST_NO_STORAGE] = {"no-storage", "no-storage",
                              "its file server does not respond"},
+    [QM_GUEST_UNCHECKED] = {"unchecked", "unchecked",
+                            "its QEMU does not respond, or its health check "
+                            "cannot be run in time; the node's log says which"},
 };
 
 const char *

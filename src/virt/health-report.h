@@ -31,11 +31,12 @@ typedef enum {
     /* It waits for its storage; see stall.h: */
     QM_GUEST_IO_ERROR,   /* by an I/O error, such as a full disk */
     QM_GUEST_NO_STORAGE, /* its file server does not respond */
+    QM_GUEST_UNCHECKED,  /* its checks cannot be made */
     QM_GUEST_HEALTH_COUNT
 } qm_guest_health;
 
-/* "unknown", "good", "unresponsive", "unhealthy", "crashed", "paused" or
- * "no-storage" */
+/* "unknown", "good", "unresponsive", "unhealthy", "crashed", "paused",
+ * "no-storage" or "unchecked" */
 const char *qm__guest_health_name(qm_guest_health health);
 /* A clause for messages: "the guest agent does not respond". */
 const char *qm__guest_health_text(qm_guest_health health);

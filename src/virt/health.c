@@ -91,10 +91,10 @@ qm__health_read(const uint8_t *uuid, uint64_t generation, qm_health *ret_h)
     if (text == NULL ||
         sscanf(text,
                "%" SCNu64 " %" SCNi64 " %u %u %u %" SCNu64 " %u %u %" SCNi64
-               " %" SCNi64 " %" SCNi64 " %u %u",
+               " %" SCNi64 " %" SCNi64 " %u %u %" SCNi64,
                &h.generation, &h.since, &answered, &failed, &h.row, &h.misses,
                &checked, &crash, &h.checked_until, &h.first_miss, &h.next_check,
-               &level_10, &no_channel) < 11 ||
+               &level_10, &no_channel, &h.unchecked_since) < 11 ||
         MAX(checked, crash) >= QM_GUEST_HEALTH_COUNT)
         return;
     ret_h->misses = h.misses;
@@ -114,10 +114,10 @@ qm__health_write(const uint8_t *uuid, const qm_health *h, GError **error)
 {
     g_autofree char *text = g_strdup_printf(
         "%" PRIu64 " %" PRIi64 " %d %d %u %" PRIu64 " %u %u %" PRIi64
-        " %" PRIi64 " %" PRIi64 " %d %d\n",
+        " %" PRIi64 " %" PRIi64 " %d %d %" PRIi64 "\n",
         h->generation, h->since, h->answered, h->failed, h->row, h->misses,
         h->checked, h->crash, h->checked_until, h->first_miss, h->next_check,
-        h->level_10, h->no_channel);
+        h->level_10, h->no_channel, h->unchecked_since);
 
     return qm__note_write(uuid, NOTE, text, error);
 }

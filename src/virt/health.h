@@ -24,9 +24,10 @@ typedef struct {
     bool level_10;           /* a monitor with OCF_CHECK_LEVEL=10 has run */
     bool no_channel;         /* the domain has none for a guest agent */
     /* Monotonic µs: */
-    int64_t checked_until; /* @checked expires */
-    int64_t first_miss;    /* of the current row */
-    int64_t next_check;    /* a running guest is left alone until then */
+    int64_t checked_until;   /* @checked expires */
+    int64_t first_miss;      /* of the current row */
+    int64_t unchecked_since; /* 0: the last check could be made */
+    int64_t next_check;      /* a running guest is left alone until then */
 } qm_health;
 
 typedef enum {

@@ -207,6 +207,21 @@ has_failed_to_start() { # VM NODE
     grep -q "start of $1 failed: .*its last 5 boots" "$(log_of "$2")"
 }
 
+stopped_qemu() {
+    local pid
+    say "--- a QEMU that does not respond is reported, and keeps its guest"
+    vm_create frozen file -- "${GUEST[@]}"
+    vm_start frozen
+    vm_remember frozen
+    pid=$(on_owner frozen cat /run/libvirt/qemu/frozen.pid)
+    on_owner frozen kill -STOP "$pid"
+    await_health frozen unchecked
+    on_owner frozen kill -CONT "$pid"
+    await_health frozen unknown
+    vm_same_boot frozen
+    retire frozen
+}
+
 crash_loop() {
     say "--- a kernel that panics at every boot"
     MONITOR_INTERVAL=3s vm_create loop file -- "${GUEST[@]}"
@@ -221,7 +236,7 @@ crash_loop() {
 
 cluster_up 2
 node_daemons_up
-[[ $# -gt 0 ]] || set -- protected unchecked devices restart_on_silence crash_loop
+[[ $# -gt 0 ]] || set -- protected unchecked devices restart_on_silence stopped_qemu crash_loop
 for step; do $step; done
 [[ $(fence_count n1)$(fence_count n2) == 00 ]] || die "a node was fenced"
 say "ok"

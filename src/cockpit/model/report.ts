@@ -118,7 +118,7 @@ export interface Vm {
     wanted?: boolean | null;
     /** what Pacemaker does with it now */
     doing?: string | null;
-    health?: "unknown" | "good" | "unresponsive" | "unhealthy" | "crashed" | "paused" | "no-storage";
+    health?: "unknown" | "good" | "unresponsive" | "unhealthy" | "crashed" | "paused" | "no-storage" | "unchecked";
     /** why it waits for its storage */
     stalled?: string | null;
     /** null: it does not run */

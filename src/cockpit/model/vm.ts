@@ -141,6 +141,7 @@ const UNHEALTHY: Record<string, () => string> = {
     crashed: () => _("Crashed"),
     unresponsive: () => _("Guest agent not responding"),
     unhealthy: () => _("Health check failing"),
+    unchecked: () => _("Cannot be checked"),
 };
 
 /** Without its failover.  Null: it is off, and nothing is wrong. */

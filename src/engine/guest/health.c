@@ -29,8 +29,10 @@
 
 #define LOOK_AGAIN (100 * QM_MS) /* whether the command has ended */
 /* For a guest that was well: every second monitor of the usual interval. */
-#define CHECK_EVERY  (15 * QM_S)
-#define RESULT_LASTS (60 * QM_S) /* plus two intervals of the monitor */
+#define CHECK_EVERY   (15 * QM_S)
+#define RESULT_LASTS  (60 * QM_S) /* plus two intervals of the monitor */
+#define UNCHECKED_FOR (20 * QM_S) /* then that is reported */
+#define CONCLUDE      (3 * QM_S) /* of the monitor's time, to record the result */
 
 /* One monitor's checks. */
 typedef struct {
@@ -44,7 +46,8 @@ typedef struct {
     qm_guest_health crash;
     bool agent_checked; /* false also if the result does not count */
     qm_check_result result;
-    GError *why; /* of a result other than QM_CHECK_PASSED */
+    bool impossible; /* the check could not be run, or not to its end */
+    GError *why;     /* of a result other than QM_CHECK_PASSED */
 } checkup;
 
 /* --- the guest agent ----------------------------------------------------- */
@@ -125,8 +128,8 @@ static void
 check_health(checkup *c)
 {
     qm_engine *e = c->e;
-    int64_t deadline =
-        MIN(e->t.end, qm__deadline_in(e->params.health_timeout_s * QM_S));
+    int64_t wanted = qm__deadline_in(e->params.health_timeout_s * QM_S);
+    int64_t deadline = MIN(e->t.end - CONCLUDE, wanted);
 
     c->result = QM_CHECK_PASSED;
     if (qm__params_ping_agent(&e->params)) {
@@ -138,10 +141,16 @@ check_health(checkup *c)
         !qm__scripts_run(e->params.monitor_scripts, e->resource, c->vm.name,
                          deadline, &c->why)) {
         c->result = QM_CHECK_COMMAND_FAILED;
-        if (c->why->code == QM_ERROR_REFUSED) {
-            qm__engine_report(e, "health", "not checked: %s", c->why->message);
-            return;
-        }
+        c->impossible = c->why->code == QM_ERROR_REFUSED;
+    }
+    if (c->why != NULL && deadline < wanted && qm__passed(deadline)) {
+        g_prefix_error(
+            &c->why, "the monitor's timeout is too short for health_timeout: ");
+        c->impossible = true;
+    }
+    if (c->impossible) {
+        qm__engine_report(e, "health", "not checked: %s", c->why->message);
+        return;
     }
     /* A guest that is frozen for a backup runs no commands. */
     if (c->result == QM_CHECK_COMMAND_FAILED && is_frozen(c))
@@ -357,6 +366,26 @@ give_verdict(const checkup *c, const qm_health *before, const qm_health *h,
     return true;
 }
 
+/* A check that cannot be made does not count against the guest, but must not
+ * look like one that has passed. */
+static void
+track_unchecked(const checkup *c, qm_health *h)
+{
+    if (!c->runs || c->agent_checked || (c->crash_checked && !c->impossible)) {
+        h->unchecked_since = 0;
+        if (h->checked == QM_GUEST_UNCHECKED)
+            h->checked = QM_GUEST_UNKNOWN;
+    } else if (h->unchecked_since == 0) {
+        h->unchecked_since = qm__now();
+        if (!c->crash_checked)
+            qm__engine_report(c->e, "health",
+                              "not checked: its QEMU does not respond");
+    } else if (qm__passed(h->unchecked_since + UNCHECKED_FOR)) {
+        h->checked = QM_GUEST_UNCHECKED;
+        h->checked_until = qm__deadline_in(RESULT_LASTS + 2 * c->interval);
+    }
+}
+
 static bool
 conclude(const checkup *c, GError **error)
 {
@@ -374,6 +403,7 @@ conclude(const checkup *c, GError **error)
         verdict = count_result(c, &h);
     else if (!c->runs || c->why != NULL || h.crash != QM_GUEST_UNKNOWN)
         h.checked = QM_GUEST_UNKNOWN;
+    track_unchecked(c, &h);
     h.next_check = is_settled(c, &h) ? qm__deadline_in(CHECK_EVERY) : 0;
     store(c->e, c->vm.uuid, &h);
     if (c->crash != QM_GUEST_UNKNOWN)

@@ -187,7 +187,7 @@ inspect_guest(const round_state *r, const char *id, const char *node)
                          stall != NULL ? stall : "a LUN is unreachable");
     else if (gates != NULL) /* else its node reports nothing */
         qm__problem_gone(r->in, 0, QM_EV_VM_UNSTALLED, id);
-    if (network != NULL ||
+    if (network != NULL || health == QM_GUEST_UNCHECKED ||
         (health > QM_GUEST_GOOD && health < QM_GUEST_IO_ERROR))
         qm__problem_seen(r->in, DOWN, QM_EV_VM_UNHEALTHY, id, node,
                          network != NULL ? network
