@@ -298,13 +298,29 @@ qm__io_helper_is_busy(const qm_io_helper *h)
     return h->pending > 0;
 }
 
+static gint deaths;
+
+unsigned
+qm__io_helper_deaths(void)
+{
+    return (unsigned) g_atomic_int_get(&deaths);
+}
+
+static void
+note_death(qm_io_helper *h)
+{
+    h->dead = true;
+    g_atomic_int_inc(&deaths);
+}
+
 bool
 qm__io_helper_submit(qm_io_helper *h, const qm_io_call *call)
 {
     qm__urgent_extend(h->pid, &h->urgent);
-    h->dead = h->dead || h->client != getpid() ||
-              send(h->socket, call, sizeof *call,
-                   MSG_NOSIGNAL | MSG_DONTWAIT) != sizeof *call;
+    h->dead |= h->client != getpid();
+    if (!h->dead && send(h->socket, call, sizeof *call,
+                         MSG_NOSIGNAL | MSG_DONTWAIT) != sizeof *call)
+        note_death(h);
     if (h->dead)
         errno = EIO;
     else
@@ -320,7 +336,8 @@ qm__io_helper_wait(qm_io_helper *h, int timeout_ms, int64_t *ret_result)
 
     if (poll(&p, 1, timeout_ms) <= 0)
         return false;
-    h->dead |= read(h->socket, &r, sizeof r) != sizeof r;
+    if (read(h->socket, &r, sizeof r) != sizeof r)
+        note_death(h);
     h->pending--;
     *ret_result = r.result;
     errno = (int) r.code;

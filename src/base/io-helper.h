@@ -38,6 +38,9 @@ bool qm__io_helper_submit(qm_io_helper *h, const qm_io_call *call);
 /* Waits for the oldest call, and sets errno.  False: it is still running. */
 bool qm__io_helper_wait(qm_io_helper *h, int timeout_ms, int64_t *ret_result);
 
+/* How many calls of this process have failed because their helper had died. */
+unsigned qm__io_helper_deaths(void);
+
 /* Runs @call in a new process that has only its fd, and does not wait. */
 void qm__io_detach(const qm_io_call *call, void *data);
 

@@ -26,7 +26,8 @@ typedef struct {
     qm_turn *turn;    /* its memory may be copied; NULL: not asked for */
     bool late;        /* its turn would come too late, or a failover waits */
     bool postponed;   /* a stop or migration that is repeated later */
-    bool again;       /* a stop has lost libvirt, and has time to start over */
+    bool again;       /* a stop has lost libvirt or a helper, and starts over */
+    unsigned deaths;  /* qm__io_helper_deaths() when that stop began */
     bool must_finish; /* it could not yield in this phase */
     /* A stop's way to yield.  It may reword @why. */
     bool (*postpone)(qm_engine *e, GError **why);

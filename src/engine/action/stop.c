@@ -12,6 +12,7 @@
 #include <string.h>
 #include "base/fail.h"
 #include "base/crash.h"
+#include "base/io-helper.h"
 #include "engine/definition/copy-edits.h"
 #include "engine/boot/shutdown.h"
 #include "engine/definition/disk-sources.h"
@@ -240,6 +241,15 @@ has_crashed(qm_engine *e)
             row->stop == QM_ON_STOP_POWER_OFF);
 }
 
+/* The vault's lock ends with its helper, which says nothing about the storage.
+ */
+static bool
+has_lost_helper(const qm_engine *e)
+{
+    return e->scheduled && qm__io_helper_deaths() != e->job.deaths &&
+           !qm__passed(e->t.work);
+}
+
 static bool
 save_or_shut_down(qm_engine *e, GError **error)
 {
@@ -255,8 +265,9 @@ save_or_shut_down(qm_engine *e, GError **error)
             return qm__vm_started(qm__engine_uuid(e)) == 0 ||
                    qm__engine_clear(e, e->t.end, error);
         }
-        if (g_error_matches(why, QM_ERROR, QM_ERROR_LOST) &&
-            e->record.state != QM_STATE_RUNNING)
+        if (has_lost_helper(e) ||
+            (g_error_matches(why, QM_ERROR, QM_ERROR_LOST) &&
+             e->record.state != QM_STATE_RUNNING))
             return qm__propagate(error, &why);
         qm__engine_end_turn(e); /* other VMs need not wait with this one */
         again = !e->job.postponed && tries < SAVES_MAX &&
@@ -453,8 +464,10 @@ stop_with_fallbacks(qm_engine *e, GError **error)
     if (!qm__engine_lock(e, QM_BY_START_OR_STOP, e->t.fallback, error))
         return false;
     qm__room_use(qm__engine_uuid(e));
+    e->job.deaths = qm__io_helper_deaths();
     if (!stop_locked(e, &why)) {
-        e->job.again = !e->job.postponed && may_begin_again(e);
+        e->job.again =
+            !e->job.postponed && (has_lost_helper(e) || may_begin_again(e));
         if (e->job.postponed || e->job.again)
             return qm__propagate(error, &why);
         qm__engine_report(e, "stop", "%s: continuing without the vault",
