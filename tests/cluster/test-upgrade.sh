@@ -108,6 +108,11 @@ gets() { # NODE DESTDIR
     cluster_idle
 }
 
+# The step of the downgrade guide.
+downgraded() { # NODE
+    on "$1" crm_attribute --node "$1" --name quickmig-image-format --delete
+}
+
 saved() { # VM
     say "$1 is saved on $(vm_node "$1")"
     ask_cluster crm_resource -r "$1" --meta -p target-role -v Stopped
@@ -199,6 +204,8 @@ rolling_upgrade() (
     say "--- all nodes are upgraded"
     restored_on vm3 n1
     travels vm1 n1
+    saved vm3
+    restored_on vm3 n2
     vaults_open
 )
 
@@ -223,14 +230,19 @@ up_and_down() (
     vaults_open
 
     say "--- down"
+    restored_on vm2 n2
     gets n1 "$OLD"
+    downgraded n1
+    saved vm2
     vaults_open
     restored_on vm2 n1
     travels vm1 n1
     travels vm3 n3
     upgraded_in_a_move vm3 n2 n2 "$OLD"
+    downgraded n2
     saved vm3
     gets n3 "$OLD"
+    downgraded n3
     restored_on vm3 n3
     vaults_open
 )
