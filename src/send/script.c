@@ -228,7 +228,9 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
     line(out, "\n# Who resumes it there must not resume it here any more.\n"
               "there resume \"$vm\"\n"
               "here destroy \"$vm\"\n"
+              "there vol-wipe --pool \"$pool\" \"$memory\" || :\n"
               "there vol-delete --pool \"$pool\" \"$memory\"\n"
+              "shred -n 0 -z \"$file\" || :\n"
               "rm -f \"$file\"");
     if (job->note->persistent)
         line(out, "here define \"$work/old\"");

@@ -166,6 +166,20 @@ go_to(send_job *job, send_state state, GError **error)
 
 /* --- tidying up there ---------------------------------------------------- */
 
+/* libvirt loads memory only from a plain file, whose blocks would outlast it.
+ * It wipes the size that it saw last, so it has to be asked first. */
+static void
+erase_memory(const send_job *job, const char *pool, const char *name)
+{
+    g_autoptr(virStorageVol) volume = send_volume(job->there, pool, name, NULL);
+    virStorageVolInfo info;
+
+    if (volume != NULL && (virStorageVolGetInfo(volume, &info) < 0 ||
+                           virStorageVolWipe(volume, 0) < 0))
+        qm__op_warn(job->ctx, "cannot overwrite the guest's memory in %s on %s",
+                    name, job->there->name);
+}
+
 static bool
 drop_volumes(const send_job *job, unsigned from, GError **error)
 {
@@ -183,6 +197,7 @@ drop_volumes(const send_job *job, unsigned from, GError **error)
                 return false;
         }
     }
+    erase_memory(job, first->spool, memory);
     return send_volume_drop(job->there, first->spool, memory, error);
 }
 

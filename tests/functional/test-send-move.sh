@@ -107,7 +107,9 @@ drop_old_copy() { # NODE
 
 drop_old_copy n2
 interrupted quick send-asked
+on n2 sh -ec "ln $IMAGES/*memory* /var/lib/memory; grep -q 'Linux version' /var/lib/memory"
 on n1 quickmig cancel vm1 || fail "not taken back"
+on n2 sh -c 'tr -d "\0" </var/lib/memory | cmp - /dev/null' || fail "its memory is left on n2"
 is_false is_blocked n1 || fail "the VM cannot boot again"
 goes_on n1
 interrupted live send-resumed
