@@ -2,28 +2,33 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * UEFI variables and a TPM's state change seldom, and when they do, the vault
- * shall have them before this host dies.  The daemon looks at the files of its
- * VMs once a second, which costs it one stat() each and, other than a watch,
- * misses no file that is replaced, or made later.  What is due is stored by a
- * process of its own.  Without quickmigd the monitors do it.
+ * shall have them before this host dies.  The daemon watches their directories,
+ * and checks the files once a second, which also finds new directories.  What
+ * is due is stored by a process of its own.  Without quickmigd the monitors do
+ * it.
  */
 #include "config.h"
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
+#include <glib-unix.h>
 #include <uuid/uuid.h>
 #include "base/fail.h"
+#include "base/fd.h"
+#include "base/mounts.h"
 #include "base/log.h"
 #include "engine/firmware/firmware.h"
 #include "node.h"
 
 #define LOOK_S     1
-#define PAUSE_MIN  5  /* looks between two processes */
+#define PAUSE_MIN  5  /* looks for each process, on average */
+#define BURST      10 /* processes that need not wait for that */
 #define PAUSE_MAX  60 /* after failures */
 #define AT_MOST_MS 30000
-#define LOOKS      6 /* at a file that is being written to */
-#define LOOK_AGAIN (500 * QM_MS)
+#define LOOKS      8            /* at a file that is being written to */
+#define LOOK_AGAIN (25 * QM_MS) /* doubles each time */
 
 /* --- which ones are due? -------------------------------------------------- */
 
@@ -37,9 +42,9 @@ is_due(const uint8_t *uuid)
     return due;
 }
 
-/* Calls @each for every VM that is; stops when it says false. */
+/* Calls @each for every VM on this node; stops when it says false. */
 static void
-each_due(bool (*each)(const uint8_t *uuid, void *opaque), void *opaque)
+each_vm(bool (*each)(const uint8_t *uuid, void *opaque), void *opaque)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), "vm", NULL);
     g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
@@ -49,7 +54,7 @@ each_due(bool (*each)(const uint8_t *uuid, void *opaque), void *opaque)
     while (more && dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
         uuid_t uuid;
 
-        if (uuid_parse(name, uuid) == 0 && is_due(uuid))
+        if (uuid_parse(name, uuid) == 0)
             more = each(uuid, opaque);
     }
 }
@@ -74,7 +79,7 @@ store(qm_engine *e, const uint8_t *uuid, GError **error)
         return true;
     qm__firmware_watch(e);
     for (int i = 1; i < LOOKS && is_due(uuid); i++) {
-        g_usleep(LOOK_AGAIN);
+        g_usleep((gulong) LOOK_AGAIN << (i - 1));
         qm__firmware_watch(e);
     }
     if (!is_due(uuid))
@@ -110,6 +115,8 @@ keep_one(const uint8_t *uuid, void *opaque)
     g_autoptr(GError) why = NULL;
     g_auto(qm_local) note = {0};
 
+    if (!is_due(uuid))
+        return true;
     if (!qm__local_find_vm(uuid, &note)) {
         qm__fw_note_remove(uuid); /* it has left */
         return true;
@@ -132,45 +139,94 @@ qm__firmware_main(void)
     bool failed = false;
 
     (void) signal(SIGPIPE, SIG_IGN);
-    each_due(keep_one, &failed);
+    each_vm(keep_one, &failed);
     return failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 /* --- the daemon ----------------------------------------------------------- */
 
 static struct {
-    int wait;  /* looks until the next may begin */
-    int pause; /* after this one */
-} now = {.pause = PAUSE_MIN};
+    int wait;   /* looks until the next may begin */
+    int pause;  /* after a failure */
+    int credit; /* looks; a guest that keeps writing uses it up */
+    bool again; /* a file has changed while the process ran */
+    int watch;  /* inotify; -1: none */
+} now = {.pause = PAUSE_MIN, .credit = BURST * PAUSE_MIN};
+
+static void store_due(void);
 
 static void
 on_end(int code, void *unused)
 {
     now.pause = code == 0 ? PAUSE_MIN : MIN(2 * now.pause, PAUSE_MAX);
-    now.wait = now.pause;
+    now.wait = code == 0 ? 0 : now.pause;
+    if (now.again)
+        store_due();
 }
 
 static bool
 begin(const uint8_t *uuid, void *opaque)
 {
+    if (!is_due(uuid))
+        return true;
+    now.credit -= PAUSE_MIN;
     if (qm__role_spawn(QM_ROLE_FIRMWARE, &(qm_role_order){.ended = on_end}) ==
         0)
         now.wait = PAUSE_MAX;
     return false; /* it does all of them */
 }
 
+static void
+store_due(void)
+{
+    if (now.wait > 0 || now.credit < PAUSE_MIN ||
+        qm__role_count(QM_ROLE_FIRMWARE) > 0)
+        return;
+    now.again = false;
+    each_vm(begin, NULL);
+}
+
+static gboolean
+on_change(int fd, GIOCondition condition, gpointer data)
+{
+    now.again |= qm__inotify_drain(fd);
+    store_due();
+    return G_SOURCE_CONTINUE;
+}
+
+/* swtpm replaces its file.  A file server may hang. */
+static bool
+add_watches(const uint8_t *uuid, void *opaque)
+{
+    g_auto(qm_fw_note) note = {0};
+
+    (void) qm__fw_note_read(uuid, &note); /* else it has no paths */
+    for (int i = 0; i < QM_FW_ITEMS; i++) {
+        const char *path = note.items[i].path;
+        g_autofree char *dir = path != NULL ? g_path_get_dirname(path) : NULL;
+        g_autoptr(qm_mount) remote = dir != NULL ? qm__remote_mount(dir) : NULL;
+
+        if (dir != NULL && remote == NULL) /* else the next look finds it */
+            (void) inotify_add_watch(now.watch, dir, IN_MODIFY | IN_MOVED_TO);
+    }
+    return true;
+}
+
 static gboolean
 look(gpointer data)
 {
-    if (now.wait > 0)
-        now.wait--;
-    else if (qm__role_count(QM_ROLE_FIRMWARE) == 0)
-        each_due(begin, NULL);
+    now.credit = MIN(now.credit + 1, BURST * PAUSE_MIN);
+    now.wait = MAX(now.wait - 1, 0);
+    each_vm(add_watches, NULL);
+    store_due();
     return G_SOURCE_CONTINUE;
 }
 
 void
 qm__firmware_keep(void)
 {
+    now.watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    if (now.watch >= 0)
+        (void) g_unix_fd_add(now.watch, G_IO_IN, on_change, NULL);
     (void) g_timeout_add_seconds(LOOK_S, look, NULL);
 }

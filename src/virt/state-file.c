@@ -23,7 +23,7 @@
 #include "state-file.h"
 #include "base/share.h"
 
-#define QUIET     (300 * QM_MS)
+#define QUIET     (20 * QM_MS) /* more than a tick of the files' clock */
 #define AGAIN     (100 * QM_MS)
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
 #define LABEL     "trusted.quickmig.run"

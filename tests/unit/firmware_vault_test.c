@@ -334,11 +334,17 @@ no_half_write_is_read(void **state)
     g_autofree char *path = fixture_path(f, "vars");
     GBytes *read = NULL;
     g_autoptr(GBytes) later = NULL;
+    g_autoptr(GError) why = NULL;
+    int tries = 0;
     qm_stamp s;
 
     put(path, "just written");
-    CHECK_FAILS(qm__state_read(path, 100, qm__now(), &read, &s, &err),
-                QM_ERROR_BUSY);
+    do { /* a busy machine may pause between the two calls */
+        g_clear_pointer(&read, g_bytes_unref);
+        assert_int_equal(utimensat(AT_FDCWD, path, NULL, 0), 0);
+    } while (qm__state_read(path, 100, qm__now(), &read, &s, &why) &&
+             ++tries < 5);
+    assert_true(g_error_matches(why, QM_ERROR, QM_ERROR_BUSY));
     CHECK_OK(qm__state_read(path, 100, FIXTURE_SOON, &later, &s, &err));
     CHECK_FAILS(qm__state_read(path, 5, 0, &read, &s, &err), QM_ERROR_NO_SPACE);
     put(path, "");
