@@ -171,9 +171,9 @@ print_edited(const cli_options *o, const qm_vault_edit_result *r,
         cli_json_bool(out->json, "changed", r->changed);
     } else if (o->old_disks || o->noted_disks) {
         g_string_append_printf(out->text, "%s starts on the disks %s.\n", vm,
-                               !r->changed || o->old_disks
-                                   ? "of its domain XML"
-                                   : "that were recorded last");
+                               o->old_disks ? "that it had before"
+                               : r->changed ? "that were recorded last"
+                                            : "of its domain XML");
     } else if (o->new_disks) {
         g_string_append_printf(
             out->text,

@@ -13,7 +13,10 @@ enum { /* byte offsets in a qcow2 header */
        AT_BACKING_OFFSET = 8,
        AT_BACKING_LENGTH = 16,
        AT_CLUSTER_BITS = 20,
+       AT_CAPACITY = 24,
        AT_ENCRYPTION = 32,
+       AT_L1_SIZE = 36,
+       AT_L1_OFFSET = 40,
        AT_SNAPSHOTS = 60,
        V2_LENGTH = 72,
        AT_INCOMPATIBLE = 72,
@@ -139,6 +142,9 @@ parse_qcow2(const uint8_t *data, size_t length, bool v3, qm_qcow2_header *h)
         return;
     }
     h->cluster_size = UINT32_C(1) << bits;
+    h->capacity = big_endian(data + AT_CAPACITY, 8);
+    h->l1_size = (uint32_t) big_endian(data + AT_L1_SIZE, 4);
+    h->l1_offset = big_endian(data + AT_L1_OFFSET, 8);
     h->snapshots = (uint32_t) big_endian(data + AT_SNAPSHOTS, 4);
     h->encrypted = encryption != 0;
     if (h->encrypted && encryption != ENCRYPTION_LUKS)

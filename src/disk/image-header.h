@@ -20,6 +20,9 @@ typedef struct {
     char *backing_format;    /* NULL: not recorded */
     char *data_file;         /* NULL: none */
     uint32_t cluster_size;   /* bytes */
+    uint64_t capacity;       /* bytes that a guest sees */
+    uint64_t l1_offset;      /* of its top-level table, */
+    uint32_t l1_size;        /* which has so many entries */
     uint32_t snapshots;      /* internal ones */
     uint64_t luks_offset;    /* of the embedded LUKS header, if encrypted */
     bool encrypted, bitmaps, lazy_refcounts, extended_l2;

@@ -6,7 +6,10 @@ src_libqmcore_la_SOURCES += \
 	src/disk/chain.c \
 	src/disk/disk.c \
 	src/disk/disk.h \
+	src/disk/file/image-sample.c \
+	src/disk/file/image-sample.h \
 	src/disk/file/path.c \
+	src/disk/file/successors.c \
 	src/disk/fingerprint-format.c \
 	src/disk/fingerprint.c \
 	src/disk/fingerprint.h \
@@ -24,6 +27,7 @@ src_libqmcore_la_SOURCES += \
 	src/disk/rbd/rbd.c \
 	src/disk/rbd/rbd.h \
 	src/disk/recent-writes.h \
+	src/disk/successors.h \
 	src/disk/tool-image.c \
 	src/disk/tool-image.h \
 	$(NULL)

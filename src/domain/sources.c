@@ -61,6 +61,81 @@ qm__sources_read(const char *xml, GPtrArray **ret, GError **error)
     return true;
 }
 
+/* The disk @target with this <disk>, which has only a type, a format and a
+ * chain. */
+static qm_disk *
+source_of(const char *target, xmlNode *root)
+{
+    qm_disk *s;
+
+    (void) qm__xml_add_with(root, "target", "dev", target, NULL);
+    s = qm__xml_disk(root);
+    s->chain_xml = describe(s, root);
+    return s;
+}
+
+/* @from: a <disk>, which has its format in <driver>, or a <mirror>. */
+static void
+copy_layer(xmlNode *to, const char *format_as, xmlNode *from,
+           const char *format_in)
+{
+    g_autofree char *type = qm__walk_get(from, "type");
+    g_autofree char *format = qm__xml_get(from, format_in, "type");
+
+    qm__xml_set(to, "type", type != NULL ? type : "file");
+    qm__xml_set(qm__xml_add(to, format_as), "type",
+                format != NULL ? format : "raw");
+    qm__xml_copy(to, qm__xml_child(from, "source"));
+    qm__xml_copy(to, qm__xml_child(from, "backingStore"));
+}
+
+qm_disk *
+qm__source_new(const char *target, const char *path, const char *format,
+               const qm_disk *below)
+{
+    g_autoptr(xmlDoc) doc = xmlNewDoc(BAD_CAST "1.0"), other = NULL;
+    xmlNode *root = qm__xml_add((xmlNode *) doc, "disk");
+    xmlNode *base = below != NULL
+                        ? qm__xml_open(below->chain_xml, "a disk", &other, NULL)
+                        : NULL;
+    qm_disk *s;
+
+    qm__xml_set(root, "type", "file");
+    (void) qm__xml_add_with(root, "driver", "type", format, NULL);
+    (void) qm__xml_add_with(root, "source", "file", path, NULL);
+    if (base != NULL)
+        copy_layer(qm__xml_add(root, "backingStore"), "format", base, "driver");
+    s = source_of(target, root);
+    s->snapshot = below != NULL;
+    return s;
+}
+
+bool
+qm__sources_copies(const char *xml, GPtrArray *copies, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
+        return false;
+    for (xmlNode *n = qm__xml_device(doc, "disk"); n != NULL;
+         n = qm__xml_next(n)) {
+        xmlNode *mirror = qm__xml_child(n, "mirror"), *root;
+        g_autofree char *target = qm__xml_get(n, "target", "dev");
+        g_autoptr(xmlDoc) copy = NULL;
+        g_autoptr(qm_disk) s = NULL;
+
+        if (target == NULL || !qm__walk_has(mirror, "job", "copy"))
+            continue;
+        copy = xmlNewDoc(BAD_CAST "1.0");
+        root = qm__xml_add((xmlNode *) copy, "disk");
+        copy_layer(root, "driver", mirror, "format");
+        s = source_of(target, root);
+        if (s->source != NULL)
+            g_ptr_array_add(copies, g_steal_pointer(&s));
+    }
+    return true;
+}
+
 /* --- what lies below ------------------------------------------------------ */
 
 GStrv

@@ -17,6 +17,12 @@
 bool qm__source_is_tracked(const qm_disk *disk);
 /* Those disks of a domain XML, with chain_xml and adoptable.  CORRUPT. */
 bool qm__sources_read(const char *xml, GPtrArray **ret, GError **error);
+/* The file @path as disk @target, with chain_xml.  It is an overlay on @below,
+ * which has chain_xml too; NULL: its header says what backs it. */
+qm_disk *qm__source_new(const char *target, const char *path,
+                        const char *format, const qm_disk *below);
+/* Appends the destinations of a running domain's block copies.  CORRUPT. */
+bool qm__sources_copies(const char *xml, GPtrArray *copies, GError **error);
 /* Those of @now that are not as @started, or will soon not be; takes them from
  * @now. */
 GPtrArray *qm__sources_changed(const GPtrArray *started, GPtrArray *now);

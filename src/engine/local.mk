@@ -60,6 +60,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/boot/shutdown.c \
 	src/engine/boot/shutdown.h \
 	src/engine/boot/start-disks.c \
+	src/engine/boot/unrecorded-disks.c \
+	src/engine/boot/unrecorded-disks.h \
 	src/engine/boot/watermark.c \
 	src/engine/boot/watermark.h \
 	src/engine/context.c \

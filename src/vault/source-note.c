@@ -14,8 +14,9 @@
 /* Only while it has a journal, so that no earlier release starts the VM. */
 #define JOURNAL_VERSION 2
 #define HEAD            "quickmig"
-#define DISK            "disk "  /* groups of disks begin so */
-#define ADDED           "added " /* … that are not in the XML */
+#define DISK            "disk "   /* groups of disks begin so */
+#define ADDED           "added "  /* … that are not in the XML */
+#define UNSURE          "unsure " /* … that may be in use */
 
 static const qm_key head_keys[] = {
     QM_KEY("node", qm_source_note, node),
@@ -23,6 +24,8 @@ static const qm_key head_keys[] = {
     QM_KEY("time", qm_source_note, time_us),
     QM_KEY("ended", qm_source_note, ended),
     QM_KEY("looked", qm_source_note, looked),
+    QM_KEY("retired", qm_source_note, retired_us, .sparse = true),
+    QM_KEY("own_copy", qm_source_note, own_copy),
     QM_KEY("devices", qm_source_note, devices, .sparse = true),
     QM_KEY("direct", qm_source_note, ungated, .sparse = true),
     QM_KEY("checkpoints", qm_source_note, checkpoints, .sparse = true),
@@ -59,6 +62,7 @@ qm__source_note_new(void)
 
     note->disks = qm__disks_new();
     note->added = qm__disks_new();
+    note->unsure = qm__disks_new();
     note->devices = g_new0(char *, 1);
     note->ungated = g_new0(char *, 1);
     note->checkpoints = g_new0(char *, 1);
@@ -74,6 +78,7 @@ qm__source_note_free(qm_source_note *note)
         return;
     g_ptr_array_unref(note->disks);
     g_ptr_array_unref(note->added);
+    g_ptr_array_unref(note->unsure);
     qm__keys_clear(head_keys, note);
     qm__data_note_clear(&note->data);
     g_free(note);
@@ -105,6 +110,7 @@ qm__source_note_out(const qm_source_note *note)
     qm__data_note_put(file, &note->data);
     disks_out(file, DISK, note->disks);
     disks_out(file, ADDED, note->added);
+    disks_out(file, UNSURE, note->unsure);
     return g_key_file_to_data(file, NULL, NULL);
 }
 
@@ -167,7 +173,9 @@ qm__source_note_in(const char *text, size_t length, qm_source_note **ret,
         if ((g_str_has_prefix(*group, DISK) &&
              !disk_in(file, *group, DISK, note->disks, error)) ||
             (g_str_has_prefix(*group, ADDED) &&
-             !disk_in(file, *group, ADDED, note->added, error)))
+             !disk_in(file, *group, ADDED, note->added, error)) ||
+            (g_str_has_prefix(*group, UNSURE) &&
+             !disk_in(file, *group, UNSURE, note->unsure, error)))
             return false;
     *ret = g_steal_pointer(&note);
     return true;
@@ -231,6 +239,8 @@ bool
 qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
 {
     return same_disks(a->disks, b->disks) && same_disks(a->added, b->added) &&
+           same_disks(a->unsure, b->unsure) && a->retired_us == b->retired_us &&
+           g_strcmp0(a->own_copy, b->own_copy) == 0 &&
            same_lines(a->devices, b->devices) &&
            same_lines(a->ungated, b->ungated) &&
            same_lines(a->checkpoints, b->checkpoints) && same_edits(a, b) &&
@@ -241,16 +251,35 @@ qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
             (a->node_id == b->node_id && a->ended == b->ended));
 }
 
+void
+qm__source_note_decide(qm_source_note *note, bool switched)
+{
+    for (guint i = 0; switched && i < note->unsure->len; i++) {
+        qm_disk *s = note->unsure->pdata[i];
+        const qm_disk *was = qm__disks_find(note->disks, s->target);
+
+        if (note->disks->len == 0)
+            note->time_us = g_get_real_time();
+        if (was != NULL) {
+            s->snapshot = s->snapshot && was->snapshot;
+            (void) g_ptr_array_remove(note->disks, (void *) was);
+        }
+        g_ptr_array_add(note->disks, qm__disk_ref(s));
+    }
+    g_ptr_array_set_size(note->unsure, 0);
+}
+
 bool
 qm__source_note_empty(const qm_source_note *note)
 {
     return note->disks->len == 0 && note->added->len == 0 &&
-           note->devices[0] == NULL && note->ungated[0] == NULL &&
-           note->checkpoints[0] == NULL && note->snapshots == NULL &&
-           note->pending[0] == NULL && note->rejected == NULL &&
-           note->unstored == NULL && note->unsized == NULL &&
-           note->memory == 0 && note->sized.memory == 0 &&
-           note->deferred[0] == NULL &&
+           note->unsure->len == 0 && note->retired_us == 0 &&
+           note->own_copy == NULL && note->devices[0] == NULL &&
+           note->ungated[0] == NULL && note->checkpoints[0] == NULL &&
+           note->snapshots == NULL && note->pending[0] == NULL &&
+           note->rejected == NULL && note->unstored == NULL &&
+           note->unsized == NULL && note->memory == 0 &&
+           note->sized.memory == 0 && note->deferred[0] == NULL &&
            qm__data_note_same(&note->data, &(qm_data_note){0});
 }
 

@@ -22,21 +22,25 @@ typedef struct {
 } qm_vm_size;
 
 typedef struct {
-    GPtrArray *disks;  /* qm_disk; empty: all are as the XML says */
-    GPtrArray *added;  /* qm_disk: attached past quickmig; of this
-                          generation only, as the next: */
-    GStrv devices;     /* other changes, a line each; never NULL */
-    GStrv ungated;     /* the XML's iSCSI disks that have no gate in generation
-                         @looked (hotplug/ungated-luns.h); never NULL */
-    GStrv checkpoints; /* XML of each, parents first; never NULL */
-    char *snapshots;   /* see virt/vm-snapshots.h; NULL: none */
-    uint64_t restored; /* generation in which libvirt was given both lists */
-    GStrv pending;     /* edits that wait for a reboot; never NULL */
-    GStrv deferred;    /* settings that wait for a new QEMU; never NULL */
-    char *rejected;    /* why the last edit was not stored; NULL: it was */
-    char *rejected_of; /* checksum of the XML that it was to replace */
-    char *unstored;    /* what this note has no space for; NULL: nothing */
-    uint64_t memory;   /* of the running guest if the XML has less; else 0 */
+    GPtrArray *disks;   /* qm_disk; empty: all are as the XML says */
+    GPtrArray *unsure;  /* qm_disk: images that QEMU may have switched to */
+    int64_t retired_us; /* last change of an image that is no longer in use, by
+                           its storage's clock; 0: there is none */
+    char *own_copy;     /* the file that move-disk is writing; NULL: none */
+    GPtrArray *added;   /* qm_disk: attached past quickmig; of this
+                           generation only, as the next: */
+    GStrv devices;      /* other changes, a line each; never NULL */
+    GStrv ungated;      /* the XML's iSCSI disks that have no gate in generation
+                          @looked (hotplug/ungated-luns.h); never NULL */
+    GStrv checkpoints;  /* XML of each, parents first; never NULL */
+    char *snapshots;    /* see virt/vm-snapshots.h; NULL: none */
+    uint64_t restored;  /* generation in which libvirt was given both lists */
+    GStrv pending;      /* edits that wait for a reboot; never NULL */
+    GStrv deferred;     /* settings that wait for a new QEMU; never NULL */
+    char *rejected;     /* why the last edit was not stored; NULL: it was */
+    char *rejected_of;  /* checksum of the XML that it was to replace */
+    char *unstored;     /* what this note has no space for; NULL: nothing */
+    uint64_t memory;    /* of the running guest if the XML has less; else 0 */
     qm_vm_size sized; /* that its resource is configured for, if that is not the
                          XML's */
     char *unsized;    /* why that cannot follow; NULL: nothing prevents it */
@@ -68,6 +72,10 @@ qm__source_note_same_disks(const qm_source_note *a, const qm_source_note *b);
 /* The first disk that a start on @node_id cannot have as it is; NULL: none. */
 const qm_disk *
 qm__source_note_bound(const qm_source_note *note, uint32_t node_id);
+
+/* The administrator has decided whether QEMU had @switched to the images in
+ * @note->unsure. */
+void qm__source_note_decide(qm_source_note *note, bool switched);
 
 /* Nothing to note? */
 bool qm__source_note_empty(const qm_source_note *note);

@@ -355,6 +355,10 @@ check_PROGRAMS += tests/unit/sources_test
 TESTS += tests/unit/sources_test
 tests_unit_sources_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/successors_test
+TESTS += tests/unit/successors_test
+tests_unit_successors_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/shared_paths_test
 TESTS += tests/unit/shared_paths_test
 tests_unit_shared_paths_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

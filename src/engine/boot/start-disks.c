@@ -16,6 +16,7 @@
 #include "engine/engine-private.h"
 #include "engine/fencing/file/fencing-file.h"
 #include "engine/definition/hotplug/iscsi/ungated-luns.h"
+#include "unrecorded-disks.h"
 
 /* From now on the disks are what the vault's XML names. */
 static bool
@@ -182,17 +183,18 @@ follow_images(qm_engine *e, GError **error)
            qm__journal_run(e, error) && qm__stamps_follow_images(e, error);
 }
 
-bool
-qm__sources_may_start(qm_engine *e, bool boot, GError **error)
+static bool
+check_recorded(qm_engine *e, bool boot, GError **error)
 {
     g_autoptr(qm_source_note) now = NULL;
 
     if (!qm__source_note_read(e->vault, &now, error))
         return qm__fail_prefixed(
             error, "cannot determine which disks are the newest: ");
-    if (now->disks->len == 0 && now->added->len == 0 &&
+    if (now->disks->len == 0 && now->added->len == 0 && now->unsure->len == 0 &&
         !(boot && concerns_boot(&now->data)) &&
-        (e->sources == NULL || e->sources->disks->len == 0))
+        (e->sources == NULL ||
+         (e->sources->disks->len == 0 && e->sources->unsure->len == 0)))
         return true;
     /* What was prepared knows nothing of it. */
     if (!qm__early_drop(e, error) || !qm__sources_reload(e, error) ||
@@ -205,4 +207,11 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
                       "a node with an older quickmig has run the VM since a "
                       "snapshot was recorded: using the disks of its XML");
     return forget(e, error);
+}
+
+bool
+qm__sources_may_start(qm_engine *e, bool boot, GError **error)
+{
+    return check_recorded(e, boot, error) &&
+           (!boot || qm__unrecorded_check(e, error));
 }

@@ -17,7 +17,9 @@
 #include <unistd.h>
 #include "base/fd.h"
 #include "base/crash.h"
+#include "base/share.h"
 #include "engine/state/definition-sync.h"
+#include "engine/state/disk-journal.h"
 #include "domain/edit/devices.h"
 #include "engine/guest/libvirt-jobs.h"
 #include "copy-edits.h"
@@ -89,6 +91,47 @@ find_changed(qm_engine *e, const char *live, const GPtrArray *layers,
     g_strfreev(now->devices);
     now->devices = qm__devices_changed(e->xml, live);
     now->looked = e->record.generation;
+    return true;
+}
+
+/* A boot must not take an image that was merged or left for a new one. */
+static void
+retire(const qm_engine *e, const GPtrArray *layers, qm_source_note *now)
+{
+    if (e->sources->retired_us > e->record.time_us)
+        now->retired_us = e->sources->retired_us;
+    for (int i = 0; i < 2; i++)
+        QM_EACH_IN (const qm_disk, s,
+                    i == 0 ? e->sources->disks : e->sources->unsure) {
+            struct stat st;
+
+            if (s->file && s->path != NULL &&
+                qm__disks_find(now->unsure, s->target) == NULL &&
+                qm__layer_with_path(layers, s->target, s->path) == NULL &&
+                qm__path_stat(s->path, &st) == 0)
+                now->retired_us =
+                    MAX(now->retired_us,
+                        st.st_mtim.tv_sec * QM_S + st.st_mtim.tv_nsec / 1000);
+        }
+}
+
+/* A block copy may pivot at any moment, except that of move-disk. */
+static bool
+find_copies(qm_engine *e, const char *live, qm_source_note *now, GError **error)
+{
+    g_autoptr(qm_disk_journal) own = qm__disk_journal_read(qm__engine_uuid(e));
+
+    if (!qm__sources_copies(live, now->unsure, error))
+        return false;
+    for (guint i = now->unsure->len; i-- > 0;) {
+        qm_disk *s = now->unsure->pdata[i];
+
+        if (own != NULL && strcmp(own->target, s->target) == 0)
+            g_ptr_array_remove_index(now->unsure, i);
+        else
+            s->place = qm__engine_place_of(e, s);
+    }
+    now->own_copy = own != NULL ? g_strdup(own->created) : NULL;
     return true;
 }
 
@@ -214,8 +257,10 @@ compare(qm_engine *e, bool plugged, GError **error)
         !qm__direct_follow(e, live, plugged, error) ||
         !qm__engine_layers(e, live, &layers, error) ||
         !qm__stamps_follow_merges(e, layers, error) ||
-        !find_changed(e, live, layers, now, error))
+        !find_changed(e, live, layers, now, error) ||
+        !find_copies(e, live, now, error))
         return false;
+    retire(e, layers, now);
     done &= follow_libvirt(e, live, layers, now);
     carry_data(e, layers, &now->data);
     sign(e, now);

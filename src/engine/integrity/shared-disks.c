@@ -57,6 +57,31 @@ qm__engine_may_use_storage(qm_engine *e, GError **error)
     return true;
 }
 
+bool
+qm__engine_belongs_to_other(qm_engine *e, const qm_disk *file)
+{
+    g_autoptr(qm_disk) alone =
+        qm__source_new(file->target, file->path, "raw", NULL);
+    g_autoptr(qm_source_note) sources = qm__source_note_new();
+    /* A VM that has never run loses every conflict. */
+    const qm_claim claim = {.uuid = qm__engine_uuid(e),
+                            .xml = "<domain><devices/></domain>",
+                            .sources = sources,
+                            .hypervisor = e->params.hypervisor,
+                            .trusts_us = g_get_real_time() - SEARCH_TIME,
+                            .resource = e->resource,
+                            .record = &(qm_record){.image_id = UINT64_MAX}};
+    g_autoptr(GPtrArray) resources = NULL;
+    g_autofree char *unchecked = NULL;
+
+    g_ptr_array_add(sources->disks, g_steal_pointer(&alone));
+    return list_resources(e, &resources, NULL) &&
+           !qm__ownership_check(
+               &claim, resources,
+               MIN(qm__deadline_in(SEARCH_TIME), qm__engine_half(e)),
+               &unchecked, NULL);
+}
+
 /* The resource that started the VM on this node, if it is not @e's. */
 static char *
 other_starter(const qm_engine *e)

@@ -97,12 +97,15 @@ change(const qm_op_context *ctx, qm_vault *vault, qm_source_note *note,
         !qm_vault_acquire(vault, may_settle, &old, qm__op_deadline(ctx),
                           &record, error))
         return false;
-    if (old) {
+    if (note->unsure->len > 0 && old) {
+        qm__source_note_decide(note, false); /* recorded overlays stay */
+    } else if (old) {
         /* What has changed since a checkpoint is not known of older disks. */
         g_ptr_array_set_size(note->disks, 0);
         g_strfreev(note->checkpoints);
         note->checkpoints = g_new0(char *, 1);
     } else {
+        qm__source_note_decide(note, true);
         qm__stamps_accept(note, record.generation);
         g_clear_pointer(&note->data.journal, g_strfreev);
     }
@@ -130,6 +133,7 @@ qm__disk_overrides_resolve(const qm_op_context *ctx, qm_vault *vault, bool old,
     any = (!old && (note->data.bases != NULL || note->data.journal != NULL ||
                     qm__fingerprint_is_in_doubt(vault, &record))) ||
           note->disks->len > 0 || why != NULL;
+    any |= note->unsure->len > 0;
     if (any && !change(ctx, vault, note, old, error))
         return false;
     *ret_changed = any;

@@ -13,6 +13,7 @@
 #include "base/refuse.h"
 #include "base/share.h"
 #include "base/spawn.h"
+#include "engine/data/disk-state.h"
 #include "engine/state/disk-journal.h"
 #include "disk-move.h"
 #include "domain/edit/disk-edit.h"
@@ -194,7 +195,11 @@ qm__disk_move_begin(qm_engine *e, const char *target, const qm_disk *to,
     }
     j->source = socket != NULL ? g_strconcat("nbd:", socket, NULL)
                                : g_strdup(to->source);
-    if (!qm__disk_journal_write(qm__engine_uuid(e), j, error))
+    /* A failover must not take the new file for that of an unrecorded pivot. */
+    g_free(e->sources->own_copy);
+    e->sources->own_copy = g_strdup(j->created);
+    if ((to->file && !qm__sources_write(e, e->sources, error)) ||
+        !qm__disk_journal_write(qm__engine_uuid(e), j, error))
         return false;
     if (start_copy(e, j, overwrite, error))
         return true;
