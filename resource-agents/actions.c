@@ -26,6 +26,7 @@
 #include "engine/outage/lost-disks.h"
 #include "vault/vault-address.h"
 #include "virt/vm.h"
+#include "engine/access/vault/image-secret.h"
 
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
 #define FORGIVE_TIME (5 * QM_S)
@@ -526,7 +527,7 @@ qm__do_validate(qm_agent *a)
 
 /* The one parameter that a stop must know even if it is told none. */
 static bool
-note_secret(const qm_agent *a, GError **error)
+note_secret(const qm_agent *a, bool *ret_changed, GError **error)
 {
     g_autoptr(GError) why = NULL;
     g_auto(qm_local) note = {0};
@@ -536,19 +537,35 @@ note_secret(const qm_agent *a, GError **error)
             return true; /* nothing of it runs here */
         return qm__propagate(error, &why);
     }
+    *ret_changed = g_strcmp0(note.image_secret, a->params.image_secret) != 0;
     g_free(note.image_secret);
     note.image_secret = g_strdup(a->params.image_secret);
     return qm__local_write(a->params.vault, &note, error);
+}
+
+/* After a failure, the next start or migration does it. */
+static bool
+record_secret(qm_agent *a, GError **error)
+{
+    bool ok = open_engine(a, error) &&
+              qm__engine_lock(a->engine, QM_BY_OTHER, qm__deadline_in(5 * QM_S),
+                              error) &&
+              qm__engine_record_secret(a->engine, error);
+
+    end_engine(a);
+    return ok;
 }
 
 ocf_code
 qm__do_reload(qm_agent *a)
 {
     g_autoptr(GError) error = NULL;
+    bool changed = false;
 
     /* Every action reads its parameters anew: there is nothing to reload.
      * A failure would make Pacemaker restart the VM. */
-    if (!note_secret(a, &error))
+    if (!note_secret(a, &changed, &error) ||
+        (changed && !record_secret(a, &error)))
         qm__warning("%s: cannot record its image_secret: %s", a->resource,
                     error->message);
     qm__notice("%s: parameters reloaded", a->resource);

@@ -10,6 +10,7 @@
 #include "pacemaker/cluster.h"
 #include "image/image-crypt.h"
 #include "virt/vm.h"
+#include "pacemaker/node-keys.h"
 
 /* Is it here, and can it be a key?  What it is, is for nobody to see. */
 static bool
@@ -27,6 +28,25 @@ look_at(const qm_op_context *ctx, const qm_resource *r, GError **error)
            qm__image_key_new(value, &key, error);
 }
 
+/* A node that has never run quickmig gets its key at its first probe. */
+static void
+check_node_keys(const qm_op_context *ctx, cli_examination *x)
+{
+    g_autoptr(GArray) nodes = NULL;
+
+    if (!qm__node_keys_read(qm__op_deadline(ctx), &nodes, NULL))
+        return;
+    QM_EACH_ITEM (const qm_keyed_node, n, nodes)
+        if (n->old)
+            cli_find(
+                x, CLI_WARNING, n->name,
+                g_strdup("it runs quickmig 0.5.0, so the memory of VMs "
+                         "without image_secret is saved unencrypted"),
+                g_strdup_printf("crm_resource --refresh --node %s   # after "
+                                "upgrading quickmig there",
+                                n->name));
+}
+
 void
 cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
 {
@@ -36,6 +56,7 @@ cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
     x.findings = p->secrets = g_ptr_array_new_with_free_func(cli_finding_free);
     if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return; /* the check "cluster" says so */
+    check_node_keys(ctx, &x);
     QM_EACH_IN (const qm_resource, r, resources) {
         g_autoptr(GError) why = NULL;
 

@@ -99,7 +99,7 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_VMS, .run = cli_check_file_locks},
     {"nfs-leases", "no failover waits for an NFS lease", CLI_NEEDS_VMS,
      .run = cli_check_nfs},
-    {"image-secrets", "this node has the secrets of encrypted saved states",
+    {"image-secrets", "saved memory is encrypted, and this node can read it",
      CLI_NEEDS_VMS, .run = cli_check_image_secret},
     {"direct-migration",
      "this node reaches the others where VMs migrate directly",

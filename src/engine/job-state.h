@@ -70,6 +70,7 @@ typedef struct {
     bool adopted;    /* it has no gates yet: what is saved gets them; adopt.h */
     bool plain_stop; /* it is not part of a move with the VM's storage */
     GArray *nodes;   /* qm_keyed_node, to encrypt for; NULL: not read yet */
+    uint64_t exposed;     /* see qm__image_scrub() */
     const char *old_node; /* one of them that runs 0.5.0; NULL: none */
     bool last_known;
     qm_history last; /* zero: there was none */

@@ -29,6 +29,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/access/vault/image-readers.c \
 	src/engine/access/vault/image-readers.h \
 	src/engine/access/vault/image-secret.c \
+	src/engine/access/vault/image-secret.h \
 	src/engine/access/vault/vault-mount.c \
 	src/engine/action/adopt.c \
 	src/engine/action/adopt.h \
@@ -108,6 +109,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/fencing/rbd/rbd-note.h \
 	src/engine/firmware/firmware-choose.c \
 	src/engine/firmware/firmware-choose.h \
+	src/engine/firmware/firmware-erase.c \
+	src/engine/firmware/firmware-erase.h \
 	src/engine/firmware/firmware-note.c \
 	src/engine/firmware/firmware-steps.c \
 	src/engine/firmware/firmware-vault.c \

@@ -101,3 +101,20 @@ qm__image_check(qm_store *store, const uint8_t *vm_uuid, uint64_t image_id,
     (void) qm__ahead_free(w.log); /* leaked while a read hangs */
     return ok;
 }
+
+bool
+qm__image_read_ring(qm_store *store, const uint8_t *vm_uuid, uint64_t image_id,
+                    int64_t deadline, qm_ring *ret, GError **error)
+{
+    walker w = {.store = store, .log = qm__ahead_new(store)};
+    bool ok = read_header(&w, deadline, error);
+    qm_chunk c;
+
+    if (ok)
+        ret->count = 0;
+    if (ok && qm__chunk_in(w.block, vm_uuid, &c, NULL) &&
+        c.image_id == image_id && c.cipher == QM_CIPHER_RING)
+        qm__chunk_get_ring(w.block, ret);
+    (void) qm__ahead_free(w.log); /* leaked while a read hangs */
+    return ok;
+}

@@ -39,12 +39,13 @@ enum {
     AT_RING_COUNT = 168,
     AT_RING_SENDER = 176,
     AT_RING_SLOTS = 208,
+    AT_EXPOSED = 3280,
     AT_CRC = QM_CHUNK_HEADER - 4
 };
 
 #define SLOT_SIZE (QM_RING_ID_LEN + QM_RING_KEY_LEN)
 
-G_STATIC_ASSERT(AT_RING_SLOTS + QM_RING_MAX * SLOT_SIZE <= AT_CRC);
+G_STATIC_ASSERT(AT_RING_SLOTS + QM_RING_MAX * SLOT_SIZE <= AT_EXPOSED);
 
 /* The oldest one that has what the chunk uses. */
 static uint32_t
@@ -86,10 +87,11 @@ qm__chunk_set_end(uint8_t *block, uint64_t end)
 }
 
 void
-qm__chunk_set_ring(uint8_t *block, const qm_ring *ring)
+qm__chunk_set_first(uint8_t *block, const qm_ring *ring, uint64_t exposed)
 {
     uint8_t *slot = block + AT_RING_SLOTS;
 
+    qm__put64(block + AT_EXPOSED, exposed);
     qm__put32(block + AT_RING_COUNT, ring->count);
     memcpy(block + AT_RING_SENDER, ring->sender.bytes, QM_NODE_KEY_LEN);
     for (uint32_t i = 0; i < ring->count; i++, slot += SLOT_SIZE) {
@@ -110,6 +112,12 @@ qm__chunk_get_ring(const uint8_t *block, qm_ring *ret)
         memcpy(ret->slots[i].id, slot, QM_RING_ID_LEN);
         memcpy(ret->slots[i].wrapped, slot + QM_RING_ID_LEN, QM_RING_KEY_LEN);
     }
+}
+
+uint64_t
+qm__chunk_get_exposed(const uint8_t *block)
+{
+    return qm__get64(block + AT_EXPOSED);
 }
 
 static bool

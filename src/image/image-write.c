@@ -34,6 +34,7 @@ struct qm_image_writer {
     unsigned wanted, threads; /* that work for it; there are now */
     qm_codec codec;
     qm_image_cipher *cipher; /* NULL: it is not encrypted */
+    uint64_t exposed;        /* for its first header */
     GChecksum *digest;
     uint8_t *first;         /* the first chunk's header */
     struct iovec first_iov; /* into it */
@@ -249,7 +250,8 @@ submit(qm_image_writer *w, qm_parcel *p, GError **error)
     if (!has_room(w, p, error))
         return false;
     if (w->offset == 0 && w->cipher != NULL)
-        qm__chunk_set_ring(p->block, qm__image_cipher_ring(w->cipher));
+        qm__chunk_set_first(p->block, qm__image_cipher_ring(w->cipher),
+                            w->exposed);
     if (w->offset == 0)
         memcpy(w->first, p->block, QM_CHUNK_HEADER);
     p->writer = w;
@@ -510,6 +512,12 @@ qm__image_writer_encrypt(qm_image_writer *w, const qm_image_key *key,
         return false;
     qm__intake_encrypt(w->intake, w->cipher);
     return true;
+}
+
+void
+qm__image_writer_exposed(qm_image_writer *w, uint64_t exposed)
+{
+    w->exposed = exposed;
 }
 
 void

@@ -24,6 +24,10 @@
 #define QM_CHUNK_LAST 1u /* flag */
 #define QM_END_OPEN   1  /* an end that is not known yet */
 
+/* In place of the bytes of a LUN's image area that may be unencrypted. */
+#define QM_EXPOSED_UNKNOWN 0
+#define QM_EXPOSED_NOTHING 1
+
 /* Part of the format. */
 typedef enum {
     QM_CIPHER_NONE = 0,
@@ -61,10 +65,11 @@ void
 qm__chunk_out(const qm_chunk *chunk, const uint8_t *vm_uuid, uint8_t *block);
 /* Changes the end in a header that was encoded. */
 void qm__chunk_set_end(uint8_t *block, uint64_t end);
-/* Adds the key ring to the first header, which was encoded. */
-void qm__chunk_set_ring(uint8_t *block, const qm_ring *ring);
+/* Completes the first header of an encrypted image, which was encoded. */
+void qm__chunk_set_first(uint8_t *block, const qm_ring *ring, uint64_t exposed);
 /* Of a header that qm__chunk_in() has accepted. */
 void qm__chunk_get_ring(const uint8_t *block, qm_ring *ret);
+uint64_t qm__chunk_get_exposed(const uint8_t *block);
 /* Checks and decodes a header.  CORRUPT, MISMATCH (another VM), FORMAT. */
 bool qm__chunk_in(const uint8_t *block, const uint8_t *vm_uuid,
                   qm_chunk *ret_chunk, GError **error);
@@ -89,6 +94,9 @@ struct qm_image_key; /* image-crypt.h */
 /* Before the first byte: encrypts all of it.  NULL: not. */
 bool qm__image_writer_encrypt(qm_image_writer *w,
                               const struct qm_image_key *key, GError **error);
+
+/* Before the first byte: what qm__image_scrub() has left. */
+void qm__image_writer_exposed(qm_image_writer *w, uint64_t exposed);
 
 /* Before the stream: so many threads take it, compress and encrypt, and leave
  * the storage to the caller's; 0 (default): all is done by the caller's. */
@@ -164,6 +172,12 @@ uint64_t qm__image_read_bytes(const qm_image_reader *r);
 /* The log is there up to @end, bytes, they say: so far it is read ahead.  If
  * they are wrong it only takes longer. */
 void qm__image_reader_is_there(qm_image_reader *r, uint64_t end);
+
+/* The key ring of the image with this id; without slots if it has none, or if
+ * the image is not there. */
+bool
+qm__image_read_ring(qm_store *store, const uint8_t *vm_uuid, uint64_t image_id,
+                    int64_t deadline, qm_ring *ret, GError **error);
 
 /* Is the image with this id complete?  No is an answer, not an error.  Where
  * the first chunk does not say where the last one is, all headers are read. */

@@ -26,6 +26,8 @@ src_libqmcore_la_SOURCES += \
 	src/image/image-read.c \
 	src/image/image-ring.c \
 	src/image/image-ring.h \
+	src/image/image-scrub.c \
+	src/image/image-scrub.h \
 	src/image/image-write.c \
 	src/image/image-xml.c \
 	src/image/image-xml.h \

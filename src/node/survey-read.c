@@ -13,6 +13,7 @@
 #include "base/runtime.h"
 #include "pacemaker/carrier.h"
 #include "pacemaker/cib.h"
+#include "engine/access/vault/image-readers.h"
 #include "engine/local.h"
 #include "domain/needs-copy.h"
 #include "domain/edit/netmap.h"
@@ -106,18 +107,24 @@ secret_for(const qm_resource *r, char **ret, GError **error)
 }
 
 /* Of disks that are on one host only, because of a snapshot; or that this one
- * does not see. */
+ * does not see.  Saved memory that it cannot decrypt counts as such. */
 static void
-note_disks(qm_vault *vault, const char *xml, const qm_source_note *note,
-           const char *dir, const char *resource)
+note_disks(qm_vault *vault, const qm_record *record, const char *xml,
+           const qm_source_note *note, const char *dir, const char *resource)
 {
     const qm_disk *s = qm__source_note_bound(note, 0);
     g_autofree char *text = s == NULL ? survey_devices(vault, xml) : NULL;
+    g_autofree char *no_key =
+        s == NULL && text == NULL
+            ? qm__readers_obstacle(vault, record, qm__deadline_in(VAULT_CALL))
+            : NULL;
 
     if (s != NULL)
         text = g_strdup_printf(
             "%s\tdisk %s is on %s only (a snapshot): see quickmig status",
             note->node, s->target, note->node);
+    if (no_key != NULL)
+        text = g_strconcat("\t", no_key, NULL);
     survey_write(dir, resource, ".disks", text);
 }
 
@@ -189,7 +196,7 @@ read_vault(const qm_resource *r, uint32_t node_id, const char *dir,
     qm__definition_sync(vault, r->id);
     survey_past_read(vault, &record, node_id, past);
     if (qm__source_note_read(vault, &note, NULL)) /* else a start reports it */
-        note_disks(vault, *ret_xml, note, dir, r->id);
+        note_disks(vault, &record, *ret_xml, note, dir, r->id);
     return write_references(r, dir, *ret_xml, note, error);
 }
 

@@ -274,6 +274,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/unprotect/unprotect.h \
 	src/ops/vault/discard.c \
 	src/ops/vault/discard.h \
+	src/ops/vault/erase-progress.c \
+	src/ops/vault/erase-progress.h \
 	src/ops/vault/pool-add.c \
 	src/ops/vault/pool-add.h \
 	src/ops/vault/vault-create.c \

@@ -36,6 +36,8 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-address.h \
 	src/vault/vault-backend.h \
 	src/vault/vault-create.c \
+	src/vault/vault-erase.c \
+	src/vault/vault-erase.h \
 	src/vault/vault-format.c \
 	src/vault/vault-format.h \
 	src/vault/vault-internal.h \

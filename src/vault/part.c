@@ -34,6 +34,7 @@ static const struct {
     [QM_PART_TPM] = {"TPM state", QM_AREA_TPM, QM_PART_TPM_MAX},
     [QM_PART_FINGERPRINT] = {"disk fingerprints", QM_AREA_FINGERPRINT,
                              QM_PART_FINGERPRINT_MAX},
+    [QM_PART_SECRET] = {"image_secret", QM_AREA_SECRET, QM_PART_SECRET_MAX},
 };
 
 void
@@ -168,4 +169,26 @@ qm__part_write(qm_vault *vault, qm_part part, const void *data, size_t length,
                         !whole[1] ||
                             (whole[0] && old[0].sequence > old[1].sequence),
                         buf, QM_PART_HEADER + length, error);
+}
+
+bool
+qm__vault_read_secret(qm_vault *vault, char **ret, GError **error)
+{
+    g_autoptr(GBytes) data = NULL;
+    uint64_t generation;
+
+    if (!qm__part_read(vault, QM_PART_SECRET, &data, &generation, error))
+        return false;
+    *ret = data != NULL
+               ? g_strndup(g_bytes_get_data(data, NULL), g_bytes_get_size(data))
+               : NULL;
+    return true;
+}
+
+bool
+qm__vault_write_secret(qm_vault *vault, const char *secret, GError **error)
+{
+    const char *text = secret != NULL ? secret : "";
+
+    return qm__part_write(vault, QM_PART_SECRET, text, strlen(text), 0, error);
 }

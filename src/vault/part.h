@@ -18,6 +18,7 @@ typedef enum {
     QM_PART_NVRAM,
     QM_PART_TPM,
     QM_PART_FINGERPRINT, /* of the disks under the saved state */
+    QM_PART_SECRET,      /* the UUID in its image_secret */
     QM_PART_COUNT
 } qm_part;
 
@@ -33,6 +34,12 @@ bool qm__part_read(qm_vault *vault, qm_part part, GBytes **ret_data,
  * long. */
 bool qm__part_write(qm_vault *vault, qm_part part, const void *data,
                     size_t length, uint64_t generation, GError **error);
+
+/* The image_secret that the VM had last; NULL: none.  The caller frees. */
+bool qm__vault_read_secret(qm_vault *vault, char **ret, GError **error);
+/* Needs qm_vault_acquire().  @secret may be NULL. */
+bool
+qm__vault_write_secret(qm_vault *vault, const char *secret, GError **error);
 
 /* Pure, for part.c and its test.  @buf: QM_PART_HEADER + @length bytes. */
 #define QM_PART_HEADER 64 /* bytes */

@@ -27,6 +27,7 @@ typedef enum {
     QM_AREA_NVRAM,       /* 2 copies, up to 768 KiB each; part.h */
     QM_AREA_TPM,         /* 2 copies, up to 256 KiB each; part.h */
     QM_AREA_FINGERPRINT, /* 2 copies, up to 64 KiB each; part.h */
+    QM_AREA_SECRET,      /* 2 copies, up to 4 KiB each; part.h */
     QM_AREA_COUNT
 } qm_area;
 
@@ -93,6 +94,12 @@ typedef struct {
     /* Frees the images up to this ID.  Needs no acquire, and ignores errors.
      * NULL where images have space of their own. */
     void (*trim)(qm_backend *b, uint64_t image_id);
+    /* Only where images have space of their own: reads and zeroes whole blocks
+     * of it.  The second needs acquire, and is durable when it returns. */
+    bool (*read_image)(qm_backend *b, uint64_t offset, void *buf, size_t length,
+                       GError **error);
+    bool (*erase_image)(qm_backend *b, uint64_t offset, size_t length,
+                        GError **error);
     /* Room for the image in bytes, and the whole size. */
     bool (*room)(qm_backend *b, uint64_t *ret_size, uint64_t *ret_image,
                  GError **error);
@@ -133,6 +140,7 @@ const char *qm__dir_area_name(qm_area area);
 #define QM_PART_NVRAM_MAX       (768 * 1024)
 #define QM_PART_TPM_MAX         (256 * 1024)
 #define QM_PART_FINGERPRINT_MAX (64 * 1024)
+#define QM_PART_SECRET_MAX      4096
 
 /* vault.c, for image and move code inside the library. */
 bool qm__vault_image(qm_vault *vault, uint64_t image_id, bool for_writing,

@@ -127,7 +127,7 @@ static bool
 clear_parts(qm_vault *v, GError **error)
 {
     static const qm_area areas[] = {QM_AREA_SOURCES, QM_AREA_NVRAM, QM_AREA_TPM,
-                                    QM_AREA_FINGERPRINT};
+                                    QM_AREA_FINGERPRINT, QM_AREA_SECRET};
     static const uint8_t nothing[QM_PART_HEADER];
 
     for (unsigned i = 0; i < 2 * G_N_ELEMENTS(areas); i++) {

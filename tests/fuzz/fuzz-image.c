@@ -28,6 +28,7 @@ enum {
     AT_PAYLOAD_CRC = 60,
     AT_TOTAL = 64,
     AT_DIGEST = 72,
+    AT_RING = 168,
     AT_CRC = QM_CHUNK_HEADER - 4
 };
 
@@ -130,6 +131,25 @@ unfold(const uint8_t *data, size_t size, bool right, uint8_t *log)
     }
 }
 
+/* The short headers end before the key ring, so the input is also taken as one,
+ * whose first slot is ours. */
+static void
+open_ring(const uint8_t *data, size_t size)
+{
+    static qm_node_key *own;
+    uint8_t header[QM_CHUNK_HEADER] = {0}, key[QM_RING_KEY_LEN];
+    qm_ring ring = {0};
+    bool opened;
+
+    FUZZ_CHECK(own != NULL || qm__node_key_generate(&own, NULL));
+    if (size > 0)
+        memcpy(header + AT_RING, data, MIN(size, sizeof header - AT_RING));
+    qm__chunk_get_ring(header, &ring);
+    memcpy(ring.slots[0].id, qm__node_key_public(own), QM_RING_ID_LEN);
+    FUZZ_TRY(opened, qm__ring_open(&ring, own, key, &err));
+    FUZZ_CHECK(ring.count <= QM_RING_MAX && (!opened || ring.count > 0));
+}
+
 void
 fuzz_image(const uint8_t *data, size_t size)
 {
@@ -148,6 +168,7 @@ fuzz_image(const uint8_t *data, size_t size)
     if (sink < 0)
         sink = open("/dev/null", O_WRONLY | O_CLOEXEC | O_NONBLOCK);
     memset(memory, 0, sizeof memory);
+    open_ring(data, size);
     unfold(data, size, right, memory);
     FUZZ_TRY(read, qm__image_read_to(r, sink, false, qm__deadline_in(WAIT),
                                      NULL, NULL, &err));

@@ -30,4 +30,4 @@ endif
 # Makes the corpora's first files, of real objects.
 check_PROGRAMS += tests/fuzz/seeds
 tests_fuzz_seeds_SOURCES = tests/fuzz/seeds.c
-tests_fuzz_seeds_LDADD = src/libqmcore.la $(LZ4_LIBS)
+tests_fuzz_seeds_LDADD = src/libqmcore.la $(LZ4_LIBS) $(ZSTD_LIBS)

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <lz4.h>
+#include <zstd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include "base/codec.h"
@@ -128,7 +129,7 @@ put_formats(void)
 /* --- the image ----------------------------------------------------------- */
 
 static void
-add_chunk(GByteArray *out, qm_chunk *c, const char *text, bool lz4,
+add_chunk(GByteArray *out, qm_chunk *c, const char *text, qm_codec codec,
           GChecksum *digest)
 {
     uint8_t block[QM_CHUNK_HEADER], payload[4096];
@@ -136,11 +137,12 @@ add_chunk(GByteArray *out, qm_chunk *c, const char *text, bool lz4,
 
     c->raw_length = c->stored_length = (uint32_t) n;
     memcpy(payload, text, (size_t) n);
-    if (lz4) {
+    if (codec == QM_CODEC_LZ4)
         n = LZ4_compress_default(text, (char *) payload, n, sizeof payload);
-        c->stored_length = (uint32_t) n;
-        c->codec = QM_CODEC_LZ4;
-    }
+    if (codec == QM_CODEC_ZSTD)
+        n = (int) ZSTD_compress(payload, sizeof payload, text, (size_t) n, 1);
+    c->stored_length = (uint32_t) n;
+    c->codec = codec;
     c->payload_crc = qm__crc32c(0, payload, c->stored_length);
     qm__digest_add(digest, c);
     c->total_length += c->raw_length;
@@ -150,7 +152,6 @@ add_chunk(GByteArray *out, qm_chunk *c, const char *text, bool lz4,
     g_byte_array_append(out, block, 128);
     g_byte_array_append(out, payload, c->stored_length);
     c->sequence++;
-    c->codec = QM_CODEC_NONE;
 }
 
 static void
@@ -162,10 +163,11 @@ put_image(void)
     qm_chunk c = {.image_id = 7};
 
     g_byte_array_append(out, (const uint8_t *) "\1", 1);
-    add_chunk(out, &c, "the first chunk", false, digest);
-    add_chunk(out, &c, dull, true, digest);
+    add_chunk(out, &c, "the first chunk", QM_CODEC_NONE, digest);
+    add_chunk(out, &c, dull, QM_CODEC_LZ4, digest);
+    add_chunk(out, &c, dull, QM_CODEC_ZSTD, digest);
     c.flags = QM_CHUNK_LAST;
-    add_chunk(out, &c, "", false, digest);
+    add_chunk(out, &c, "", QM_CODEC_NONE, digest);
     put("image", "whole", out->data, out->len);
     put("image", "cut", out->data, out->len - 100);
 }

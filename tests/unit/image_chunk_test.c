@@ -100,7 +100,8 @@ format_of_rings_and_zstd(void **state)
     ring.slots[1] = (qm_ring_slot){"id", "wrapped"};
     ring.slots[QM_RING_MAX - 1] = (qm_ring_slot){"last", "key"};
     qm__chunk_out(&chunk, image_vm, block);
-    qm__chunk_set_ring(block, &ring);
+    qm__chunk_set_first(block, &ring, 0x3231);
+    assert_memory_equal(block + 3280, "12\0\0\0\0\0", 8);
     assert_memory_equal(block, "QIMGCHNK\x03\x00\x00\x00", 12);
     assert_memory_equal(block + 104, "\x02\x00\x00\x00", 4);
     assert_memory_equal(block + 168, "\x40\0\0\0\0\0\0\0sender", 14);

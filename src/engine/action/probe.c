@@ -30,6 +30,8 @@
 #include "postpone.h"
 #include "engine/access/iscsi/gate-client.h"
 #include "engine/job-record.h"
+#include "base/daemon.h"
+#include "engine/firmware/firmware-erase.h"
 
 #define GATE_SUFFIX ".control"
 
@@ -276,6 +278,10 @@ qm__engine_probed(qm_engine *e)
     if (e->vm == NULL || e->cluster == NULL)
         return;
     qm__engine_tell_key(e);
+    if (!qm__daemon_runs()) /* the request stays for the next probe */
+        (void) qm__firmware_erase_pending(NULL,
+                                          qm__cluster_self(e->cluster)->name,
+                                          qm__engine_call(e, e->t.work), NULL);
     if (e->vault == NULL)
         return;
     qm__watermark_publish(e);

@@ -28,6 +28,7 @@
 #include "engine/job-record.h"
 #include "engine/action/idle-copy.h"
 #include "pacemaker/node-keys.h"
+#include "engine/access/vault/image-secret.h"
 
 #define MAX_ROUNDS 8
 
@@ -394,9 +395,14 @@ start_locked(qm_engine *e, bool migrating, GError **error)
 static void
 end(qm_engine *e)
 {
+    g_autoptr(GError) why = NULL;
+
     if (qm__engine_need_xml(e, NULL))
         (void) qm__engine_note(e, e->record.generation, NULL);
     qm__watermark_raise(e);
+    if (!qm__engine_record_secret(e, &why))
+        qm__engine_report(e, "secret", "not recorded: %s", why->message);
+    qm__engine_time_vault(e);
     qm__engine_done(e);
     qm__note_remove(qm__engine_uuid(e), QM_NOTE_ARRIVING);
     qm__engine_end_turn(e);

@@ -22,6 +22,7 @@
 #include "queue-wait.h"
 #include "transport.h"
 #include "engine/job-record.h"
+#include "engine/access/vault/image-readers.h"
 
 #define TARGET_FIRST QM_S        /* how long a target that is taking over has */
 #define LOAD_AT_MOST (10 * QM_S) /* for its QEMU to read the last bytes */
@@ -323,9 +324,11 @@ bool
 qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
                       GError **error)
 {
-    int64_t began = qm__now();
+    int64_t began;
 
     g_clear_pointer(&e->save.written, qm__image_writer_free);
+    qm__readers_scrub(e, qm__engine_rate, deadline);
+    began = qm__now();
     return qm__engine_stream(e, deadline, &e->save.written, error) &&
            commit(e, qm__image_written(e->save.written), began, error);
 }

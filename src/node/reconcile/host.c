@@ -16,6 +16,7 @@
 #include "pass.h"
 #include "rating/capacity.h"
 #include "storage/nfs-mount.h"
+#include "engine/firmware/firmware-erase.h"
 
 #define CHECKED "host"
 
@@ -43,13 +44,15 @@ qm__host_attributes_reconcile(const qm_pass *p, GError **error)
     g_auto(GStrv) owners = mounts->len > 0 ? qm__nfs_own_owners() : NULL;
     bool named = owners == NULL || qm__nfs_is_published(p->cib, self, owners);
     bool checked = g_file_test(marker, G_FILE_TEST_EXISTS);
+    bool erased = !qm__firmware_erase_is_requested(p->cib, self);
 
-    if (!(named && checked) && qm__cluster_is_migrating(deadline))
+    if (!(named && checked && erased) && qm__cluster_is_migrating(deadline))
         return qm__fail(error, QM_ERROR_BUSY, "a VM is migrating");
     return (named || qm__nfs_publish(self, owners, deadline, error)) &&
            (checked || (publish_capacity(self, deadline, error) &&
                         qm__node_key_publish(self, deadline, error) &&
-                        qm__store_text(marker, "", error)));
+                        qm__store_text(marker, "", error))) &&
+           qm__firmware_erase_pending(p->cib, self, deadline, error);
 }
 
 void

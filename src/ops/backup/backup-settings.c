@@ -8,6 +8,7 @@
 #include "ops/resource/resource-plan.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/simulate/simulation.h"
+#include "base/xml-query.h"
 
 #define FILE_MAX (4 << 20)
 #define MARKS    "quickmig-restoring"
@@ -26,6 +27,8 @@ qm__settings_store(const qm_session *s, const char *dir)
         qm__cib_primitive(cib, resource) != NULL)
         xml = qm__settings_export(cib, qm__cib_primitive(cib, resource),
                                   qm__constraint_is_generated);
+    qm__settings_keep_secret(
+        &xml, qm__config_given(s->local.target->config, "image_secret"));
     if (xml != NULL ? !qm__file_write(path, xml, strlen(xml), &why)
                     : why != NULL)
         qm__op_warn(s->ctx, "%s: its cluster settings were not backed up: %s",
@@ -46,6 +49,19 @@ qm__settings_load(const qm_op_context *ctx, const char *dir)
         qm__op_warn(ctx, "%s gets the default parameters: %s",
                     strrchr(dir, '/') + 1, why->message);
     return xml;
+}
+
+char *
+qm__settings_secret(const qm_backup_point *point)
+{
+    g_autofree char *dir = g_path_get_dirname(point->dir);
+    g_autofree char *path = g_build_filename(dir, QM_SETTINGS_FILE, NULL);
+    g_autoptr(GBytes) data = NULL;
+
+    return qm__file_read(path, FILE_MAX, &data, NULL)
+               ? qm__xml_query(g_bytes_get_data(data, NULL),
+                               QM_SETTINGS_VALUE("image_secret"))
+               : NULL;
 }
 
 static char *

@@ -14,6 +14,10 @@ void qm__settings_store(const qm_session *s, const char *dir);
 /* NULL, with a warning: @dir has none that can be used.  The caller frees. */
 char *qm__settings_load(const qm_op_context *ctx, const char *dir);
 
+/* The image_secret of the VM that @point is of; NULL: none.  The caller frees.
+ */
+char *qm__settings_secret(const qm_backup_point *point);
+
 /* A cluster property marks a VM from before it is created until it has its
  * settings. */
 bool qm__settings_expect(const qm_op_context *ctx, const uint8_t *uuid,

@@ -208,8 +208,12 @@ create_vm(job *j, qm_lost_vm *vm, GError **error)
 {
     g_auto(qm_new_vm) plan = {.request = &vm->as};
     qm_session *s = &j->session;
+    g_autofree char *secret =
+        qm__xml_query(vm->settings, QM_SETTINGS_VALUE("image_secret"));
     qm_vault_info info;
 
+    /* With --force it may be missing, and comes with the other settings. */
+    plan.image_secret = j->request->force ? NULL : secret;
     g_clear_pointer(&s->filling, g_free);
     if (vm->state == QM_LOST_UNCONFIGURED)
         return qm__protect_recover(s->ctx, vm->resource, error);

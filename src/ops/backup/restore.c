@@ -17,6 +17,7 @@
 #include "base/strv.h"
 #include "overwrite.h"
 #include "ops/data/storage-snapshots.h"
+#include "backup-settings.h"
 
 #define KEPT_MAX 4096 /* bytes of paths in the vault */
 #define ALTERNATIVE                                                            \
@@ -96,12 +97,14 @@ restore_as_new(restore *r, GError **error)
     qm_session *s = &r->session;
     g_auto(qm_new_vm) vm = {.request = &r->request->as};
     g_autoptr(qm_domxml) original = NULL;
+    g_autofree char *secret = NULL;
 
     s->entry = qm__op_register("restore", r->request->as.name);
     if (!open_backup(r, r->request->vm, error))
         return false;
     if (!qm__domxml_parse(r->backup.definition, &original, error))
         return false;
+    vm.image_secret = secret = qm__settings_secret(r->point);
     vm.keep_identity = strcmp(original->name, r->request->as.name) == 0 &&
                        original_is_gone(s->ctx, original);
     if (!qm__new_vm_plan(s, &vm, r->backup.definition, r->backup.disks,

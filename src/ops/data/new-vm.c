@@ -163,6 +163,9 @@ protection(const qm_new_vm *vm)
         .force = vm->request->vault == NULL && !vm->other_dir &&
                  vm->request->disks == NULL,
         .ignore_warnings = vm->request->force || !vm->other_dir,
+        .image_secret = vm->image_secret != NULL
+                            ? vm->image_secret
+                            : qm__config_given(vm->config, "image_secret"),
         .migration_uri = qm__config_given(vm->config, "migration_uri"),
         .stop_action = qm__config_given(vm->config, "stop_action"),
     };

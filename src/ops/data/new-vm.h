@@ -24,7 +24,8 @@ typedef struct {
 
 typedef struct {
     const qm_new_vm_request *request;
-    const qm_config *config; /* the original's parameters; may be NULL */
+    const qm_config *config;  /* the original's parameters; may be NULL */
+    const char *image_secret; /* in place of that of @config; may be NULL */
     bool keep_identity;
     GStrv places; /* "vda=PLACE", in place of the request's; may be NULL */
     bool dry_run;

@@ -2,8 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Without its image_secret a VM cannot read its saved memory, and without its
- * network_map it may find no node.  If no old CIB is left, it gets the
- * defaults.
+ * network_map it may find no node.  The vault names the secret; for the rest,
+ * it gets the defaults if no old CIB is left.
  */
 #include "config.h"
 #include <string.h>
@@ -12,6 +12,8 @@
 #include "ops/lookup/resource-defaults.h"
 #include "base/url.h"
 #include "previous-params.h"
+#include "protect.h"
+#include "vault/part.h"
 
 #define DIRECTORY "/var/lib/pacemaker/cib"
 #define LARGEST   (64 * 1024 * 1024)
@@ -135,4 +137,26 @@ qm__previous_params_find(qm_vm_config *p, const char *dir)
         if (resource != NULL)
             p->more = read_params(p, resource);
     }
+}
+
+/* The later checks report storage that is not this VM's vault. */
+bool
+qm__protect_find_secret(qm_protect_result *p, GError **error)
+{
+    bool again = p->reprotect || p->request->recover;
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    g_clear_pointer(&p->secret, g_free);
+    p->secret = g_strdup(p->request->image_secret);
+    if (p->secret != NULL || p->pool != NULL)
+        return true;
+    if (!qm__vault_open_at(p->ctx, p->url->text, 0, &vault,
+                           again ? error : NULL) ||
+        !qm_vault_read_record(vault, &record, again ? error : NULL))
+        return !again;
+    return qm__is_unprotected(&record) ||
+           memcmp(qm_vault_get_info(vault)->uuid, p->dom->uuid, QM_UUID_LEN) !=
+               0 ||
+           qm__vault_read_secret(vault, &p->secret, error);
 }

@@ -153,17 +153,22 @@ apply_defaults(qm_protect_result *p, const qm_cib *cib, char **uri,
         qm__vm_ref_new(p->plan->id, p->plan->vault, p->ctx->connect);
 
     if (!read_default(cib, DEFAULT_URI, "migration_uri", &usual, error) ||
-        !read_default(cib, DEFAULT_SECRET, "image_secret", &secret, error))
+        !read_default(cib, DEFAULT_SECRET, "image_secret", &secret, error) ||
+        !qm__protect_find_secret(p, error))
         return false;
     if (again && (usual != NULL || secret != NULL))
         qm__previous_params_find(p->plan, NULL);
-    if (p->plan->more != NULL)
-        return true;
-    if (*uri == NULL)
+    if (p->plan->more == NULL && *uri == NULL)
         *uri = g_steal_pointer(&usual);
-    add(pairs, "image_secret", secret);
-    return again || qm__image_key_fetch(p->ctx, vm, secret, &p->key, error) ||
-           qm__fail_prefixed(error, "cluster property " DEFAULT_SECRET ": ");
+    if (p->plan->more == NULL && p->secret == NULL)
+        p->secret = g_steal_pointer(&secret);
+    add(pairs, "image_secret", p->secret);
+    return again ||
+           qm__image_key_fetch(p->ctx, vm, p->secret, &p->key, error) ||
+           qm__fail_prefixed(error, "%s: ",
+                             p->request->image_secret != NULL || p->formatted
+                                 ? "its image_secret"
+                                 : "cluster property " DEFAULT_SECRET);
 }
 
 /* --- all of it ----------------------------------------------------------- */

@@ -25,6 +25,7 @@
 #include "ops/handover/snapshot-transfer.h"
 #include "engine/action/adopt.h"
 #include "pacemaker/sbd.h"
+#include "vault/part.h"
 
 typedef qm_protect_result protection;
 
@@ -43,6 +44,7 @@ qm__protect_result_clear(protection *p)
     qm__vm_config_free(p->plan);
     qm__vd_free(p->before);
     qm__image_key_free(p->key);
+    g_free(p->secret);
     g_free(p->node);
     g_free(p->completed);
     qm__op_unregister(p->entry);
@@ -121,6 +123,21 @@ check_written(const protection *p, GError **error)
                              "what was written");
 }
 
+/* The VM may lose its resource before it has ever started. */
+static bool
+record_secret(const protection *p, uint16_t node_id, GError **error)
+{
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    return p->secret == NULL ||
+           (qm__lock_vm(p->ctx, p->dom->uuid, &lock, error) &&
+            qm__vault_open_at(p->ctx, p->url->text, node_id, &vault, error) &&
+            qm__vault_acquire_off(p->ctx, vault, &record, error) &&
+            qm__vault_write_secret(vault, p->secret, error));
+}
+
 /* Then libvirt's XML is the running domain's, without the pending edits. */
 static bool
 was_undefined(const protection *p)
@@ -139,7 +156,7 @@ make_vault(const protection *p, GError **error)
         return true; /* it is up to date */
     return (p->formatted ? update_vault(p, node_id, error)
                          : format_vault(p, node_id, error)) &&
-           check_written(p, error) &&
+           check_written(p, error) && record_secret(p, node_id, error) &&
            (p->defined == 0 ||
             qm__snapshots_import(p->ctx, p->vm, p->url->text, error));
 }

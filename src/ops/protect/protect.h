@@ -22,6 +22,7 @@ typedef struct {
     const char *vault; /* address; NULL: in a pool */
     const char *pool;  /* its name; NULL: the only one that suits */
     const char *xml;   /* file with its domain XML; NULL: libvirt has it */
+    const char *image_secret; /* of the VM that it is a copy of; or NULL */
     const char *health_check; /* that parameter; NULL: by the VM's XML */
     const char *migration_uri, *stop_action; /* the same; NULL: not given */
     unsigned preflight;                      /* qm_preflight_flag */
@@ -64,7 +65,8 @@ typedef struct {
     bool off;          /* it is not started */
     qm_vd *before;     /* its VirtualDomain resource; NULL: none */
     bool lapses;       /* some of that resource's settings are not translated */
-    qm_image_key *key; /* of the cluster's default secret; NULL: none */
+    char *secret;      /* its image_secret, as far as it is chosen here */
+    qm_image_key *key; /* of that secret; NULL: none */
     qm_node self;
     uint64_t rate; /* of its last save, bytes a second; 0: unknown */
     qm_vm_config *plan;
@@ -93,6 +95,8 @@ void qm__protect_prepare(qm_protect_result *p);
 void qm__protect_commit(const GPtrArray *wave);
 void qm__protect_watch(const GPtrArray *wave);
 
+/* Sets @p->secret to the image_secret that the VM has had, if any. */
+bool qm__protect_find_secret(qm_protect_result *p, GError **error);
 /* protect-migration.c: adds to @p->plan. */
 bool qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
                                 GError **error);

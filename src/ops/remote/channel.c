@@ -15,6 +15,7 @@
 #include "pacemaker/cib.h"
 #include "hints/peer.h"
 #include "hints/seal.h"
+#include "pacemaker/node-keys.h"
 
 #define RETRY_MS    20 /* under flow control, and while a key is published */
 #define SEND_WITHIN (60 * QM_S)
@@ -148,22 +149,19 @@ clear_keys(published_keys *keys)
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(published_keys, clear_keys)
 
 static bool
-read_keys(const char *name, uint32_t id, int64_t deadline, published_keys *ret,
-          GError **error)
+read_keys(uint32_t id, int64_t deadline, published_keys *ret, GError **error)
 {
-    g_autofree char *number = g_strdup_printf("%" PRIu32, id);
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_node *node = NULL;
 
     if (!qm__cib_load(deadline, &cib, error))
         return false;
-    node = qm__cib_node(cib, name);
     QM_EACH (n, cib->nodes)
-        if (name == NULL && !n->remote && n->id == id)
+        if (!n->remote && n->id == id)
             node = n;
     if (node == NULL)
-        return qm__fail(error, QM_ERROR_NOT_FOUND, "node %s is not in the CIB",
-                        name != NULL ? name : number);
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "node %" PRIu32 " is not in the CIB", id);
     ret->node = g_strdup(node->name);
     ret->permanent = g_strdup(qm__attr(node->attributes, QM_NODE_KEY));
     return true;
@@ -175,39 +173,16 @@ key_text(const qm_hello *hello)
     return g_base64_encode(hello->key, sizeof hello->key);
 }
 
-/* The key outlasts reboots, so that it changes the configuration only once. */
 static bool
-load_key(bool caller, qm_seal **ret, GError **error)
-{
-    g_autofree char *path =
-        g_build_filename(qm__state_dir(), QM_NODE_KEY_FILE, NULL);
-
-    (void) g_mkdir_with_parents(qm__state_dir(),
-                                0700); /* the next reports it */
-    return qm__seal_new(path, caller, ret, error);
-}
-
-/* This node is given by its @name or, if that is NULL, its @id. */
-static bool
-publish_key(const qm_seal *seal, const char *name, uint32_t id,
-            int64_t deadline, GError **error)
+publish_key(const qm_seal *seal, uint32_t self, int64_t deadline,
+            GError **error)
 {
     g_autofree char *key = key_text(qm__seal_hello(seal));
     g_auto(published_keys) own = {0};
 
-    return read_keys(name, id, deadline, &own, error) &&
+    return read_keys(self, deadline, &own, error) &&
            (g_strcmp0(own.permanent, key) == 0 ||
-            qm__node_set_attribute(own.node, QM_NODE_KEY, key, deadline,
-                                   error));
-}
-
-bool
-qm__channel_publish_key(const char *self, int64_t deadline, GError **error)
-{
-    g_autoptr(qm_seal) seal = NULL;
-
-    return load_key(false, &seal, error) &&
-           publish_key(seal, self, 0, deadline, error);
+            qm__node_key_publish(own.node, deadline, error));
 }
 
 static bool
@@ -229,7 +204,7 @@ check_key(qm_channel *c, int64_t deadline, GError **error)
     do {
         g_auto(published_keys) other = {0};
 
-        if (read_keys(NULL, c->node, deadline, &other, NULL) &&
+        if (read_keys(c->node, deadline, &other, NULL) &&
             g_strcmp0(other.permanent, key) == 0)
             return qm__seal_meet(c->seal, &c->hello, error);
     } while (again(CS_ERR_TRY_AGAIN, deadline));
@@ -248,10 +223,11 @@ open_channel(uint64_t id, uint32_t node, bool caller, int64_t deadline,
 
     g_mutex_init(&c->mutex);
     c->node = node;
-    if (!load_key(caller, &c->seal, error) || !join(c, id, deadline, error))
+    if (!qm__seal_new(NULL, caller, &c->seal, error) ||
+        !join(c, id, deadline, error))
         return NULL;
     (void) cpg_local_get(c->handle, &self); /* 0 is not in the CIB */
-    if (!publish_key(c->seal, NULL, self, deadline, error))
+    if (!publish_key(c->seal, self, deadline, error))
         return NULL;
     return g_steal_pointer(&c);
 }

@@ -13,10 +13,6 @@
 
 typedef struct qm_channel qm_channel;
 
-/* Stores the public key of this node, @self, in the CIB unless it is there. */
-bool
-qm__channel_publish_key(const char *self, int64_t deadline, GError **error);
-
 /* Asks quickmigd on @node for a process that accepts the channel.  REFUSED:
  * none runs there.  TIMEOUT: it does not answer. */
 bool qm__channel_call(uint32_t node, int64_t deadline, qm_channel **ret,

@@ -19,6 +19,9 @@
 #include "vault/vault-address.h"
 #include "ops/remote/holder.h"
 #include "ops/resource/resource-plan.h"
+#include "engine/firmware/firmware-erase.h"
+#include "ops/vault/erase-progress.h"
+#include "vault/vault-erase.h"
 
 /* A vault that is named by its address may have a resource, too. */
 static bool
@@ -104,19 +107,119 @@ list_disks(const char *xml)
     return g_strv_builder_end(disks);
 }
 
+/* --- UEFI variables and TPM state on the nodes --------------------------- */
+
+static bool
+erase_requested(const qm_op_context *ctx, const void *in, void *out,
+                GError **error)
+{
+    qm_node self;
+
+    return qm__this_node(&self, error) &&
+           qm__firmware_erase_pending(NULL, self.name, qm__op_deadline(ctx),
+                                      error);
+}
+
+const qm_remote_op qm__remote_erase = {
+    .name = "erase firmware",
+    .run = erase_requested,
+    .request = (const qm_field[]){{0}},
+    .result = (const qm_field[]){{0}},
+    .request_size = 1,
+    .result_size = 1,
+};
+
+static bool
+erase_on(const qm_op_context *ctx, const qm_cib *cib, const char *node,
+         const uint8_t *uuid, const qm_firmware *files, GError **error)
+{
+    char none = 0;
+
+    if (!qm__firmware_erase_request(node, uuid, files, qm__op_deadline(ctx),
+                                    error))
+        return false;
+    if (qm__cib_transient(cib, node, QM_ATTRIBUTE_STORAGE) == NULL ||
+        !qm__remote_run_on(ctx, &qm__remote_erase, node, &none, &none, NULL))
+        qm__op_progress(ctx,
+                        "%s deletes its copy of the UEFI variables and the TPM "
+                        "state when quickmigd or a probe next runs there",
+                        node);
+    return true;
+}
+
+/* Only for a VM that has a resource: otherwise libvirt may have it again. */
+static bool
+erase_firmware(const qm_op_context *ctx, const qm_vm_ref *ref, GError **error)
+{
+    g_autoptr(qm_secret_text) xml = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    g_auto(qm_firmware) files = {0};
+    g_autoptr(qm_cib) cib = NULL;
+    const uint8_t *uuid;
+    qm_node self;
+
+    if (!qm__vm_ref_open(ctx, ref, 0, &vault, error) ||
+        !qm_vault_read_xml(vault, &xml, error) ||
+        !qm__firmware_parse(xml, &files, error))
+        return false;
+    if (files.nvram == NULL && files.tpm == NULL)
+        return true;
+    uuid = qm_vault_get_info(vault)->uuid;
+    if (!qm__this_node(&self, error) ||
+        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    QM_EACH (n, cib->nodes)
+        if (!n->remote && n->id != self.id &&
+            !erase_on(ctx, cib, n->name, uuid, &files, error))
+            return false;
+    return qm__firmware_erase(uuid, &files, error);
+}
+
+/* --- the vault ----------------------------------------------------------- */
+
+static bool
+is_off(const qm_record *record, void *unused, GError **error)
+{
+    return record->state == QM_STATE_OFF ||
+           qm__refuse(error, "the VM is %s again",
+                      qm_state_name(record->state));
+}
+
+static bool
+wipe_vault(const qm_op_context *ctx, const qm_vault_params *params,
+           GError **error)
+{
+    qm_erase_progress progress = {.ctx = ctx};
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    return !qm__vault_is_reserved(params->url) ||
+           (qm_vault_open(params, qm__op_deadline(ctx), &vault, error) &&
+            qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), &record,
+                             error) &&
+            qm__vault_wipe(vault, qm__erase_progress, &progress, error));
+}
+
 static bool
 remove_vault(const qm_op_context *ctx, const qm_vm_ref *ref,
              qm_remove_result *ret, GError **error)
 {
     g_auto(qm_vault_login) login = {0};
+    g_autoptr(GError) why = NULL;
     g_autofree char *xml = NULL;
     qm_node self;
+    bool released;
 
     qm__holder_release(ctx, ref);
-    if (!qm__release_vm(ctx, ref, &ret->info, &xml, error) ||
-        !qm__this_node(&self, error) ||
+    released = qm__release_vm(ctx, ref, &ret->info, &xml, error);
+    if (released && ref->resource != NULL && !erase_firmware(ctx, ref, &why))
+        qm__op_warn(
+            ctx, "its UEFI variables or TPM state may be left on the nodes: %s",
+            why->message);
+    if (!released || !qm__this_node(&self, error) ||
         !qm__vault_login(ctx, ref->vault, ref->hypervisor, (uint16_t) self.id,
                          &login, error) ||
+        !wipe_vault(ctx, &login.params, error) ||
         !qm__vault_release(&login.params, qm__op_deadline(ctx), error) ||
         !qm__vault_remove(&login.params, qm__op_deadline(ctx), error))
         return qm__fail_prefixed(

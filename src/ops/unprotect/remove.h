@@ -23,6 +23,8 @@ typedef struct {
 
 /* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_remove;
+/* Makes a node delete the firmware files of removed VMs now. */
+extern const qm_remote_op qm__remote_erase;
 QM_DEFINE_RESULT_CLEANUP(qm_remove_result, qm__remote_remove)
 
 #endif

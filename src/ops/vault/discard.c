@@ -11,6 +11,8 @@
 #include "ops/registry.h"
 #include "hints/hints.h"
 #include "ops/lookup/vm-report.h"
+#include "erase-progress.h"
+#include "image/image-scrub.h"
 
 typedef struct {
     qm_facts facts;
@@ -107,6 +109,19 @@ drop(const qm_op_context *ctx, qm_vault *vault, attempt *r,
     return true;
 }
 
+/* A start on another node takes the vault, and so ends this. */
+static void
+scrub(const qm_op_context *ctx, qm_vault *vault)
+{
+    qm_erase_progress progress = {.ctx = ctx};
+    g_autoptr(GError) why = NULL;
+    uint64_t left;
+
+    if (!qm__image_scrub(vault, qm__erase_progress, &progress, &left, &why))
+        qm__op_warn(ctx, "the next save erases the unencrypted memory: %s",
+                    why->message);
+}
+
 static bool
 run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
@@ -136,6 +151,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     if (!drop(ctx, vault, &r, &dropped, error))
         return false;
     qm__hints_changed(r.info->uuid, r.info->name, target->resource);
+    scrub(ctx, vault);
     *ret = (qm_discard_result){.info = *r.info, .dropped = dropped};
     return true;
 }

@@ -26,6 +26,8 @@
 #include "vault/vault-relocate.h"
 #include "vault/vault-storage.h"
 #include "ops/check/weak-locks.h"
+#include "erase-progress.h"
+#include "vault/vault-erase.h"
 
 #define MARKER       "quickmig-vault-from"
 #define MOVER        "quickmig-vault-mover" /* the node that runs the command */
@@ -381,16 +383,24 @@ static void
 remove_old(const relocation *r)
 {
     g_auto(qm_vault_login) from = {0};
+    qm_erase_progress progress = {.ctx = r->ctx};
     g_autoptr(GError) why = NULL;
     g_autofree char *to = NULL;
     qm_vault_info info;
+    bool known = read_forward(r, &to, &info, &why);
 
-    if (!read_forward(r, &to, &info, NULL) || g_strcmp0(to, r->to) != 0)
+    /* An earlier attempt may have removed it. */
+    if (known ? g_strcmp0(to, r->to) != 0 : why->code == QM_ERROR_NOT_FOUND)
         return;
-    if (!log_in(r, r->from, &from, &why) ||
+    if (!known || !log_in(r, r->from, &from, &why) ||
+        !qm__vault_wipe_moved(&from.params, r->to, qm__op_deadline(r->ctx),
+                              qm__erase_progress, &progress, &why) ||
         !qm__vault_remove(&from.params, qm__op_deadline(r->ctx), &why) ||
         !qm__vault_release(&from.params, qm__op_deadline(r->ctx), &why))
-        qm__op_warn(r->ctx, "cannot clean up the old vault: %s", why->message);
+        qm__op_warn(r->ctx,
+                    "cannot erase the old vault, which may hold the guest's "
+                    "memory and TPM state: %s",
+                    why->message);
 }
 
 static bool
@@ -403,6 +413,10 @@ finish(relocation *r, GError **error)
     if (!probe(r, error))
         return false;
     QM_CRASH_POINT("vault-probed");
+    /* The VM can fail over again while a large LUN is erased. */
+    g_clear_pointer(&r->lock, qm__lock_release);
+    if (!qm__resource_release(r->target->resource, error))
+        return false;
     remove_old(r);
     return release(r, error);
 }

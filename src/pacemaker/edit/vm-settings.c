@@ -131,6 +131,26 @@ qm__settings_export(const qm_cib *cib, const qm_cib_rsc *vm,
     return qm__walk_text(doc, root);
 }
 
+void
+qm__settings_keep_secret(char **xml, const char *secret)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root = *xml != NULL && secret != NULL
+                        ? qm__xml_open(*xml, "", &doc, NULL)
+                        : NULL;
+    xmlNode *set;
+
+    if (root == NULL ||
+        qm__xml_matches(root, QM_SETTINGS_VALUE("image_secret")))
+        return;
+    set = qm__xml_add_with(qm__walk_child(root, "primitive"),
+                           "instance_attributes", "id", "inherited", NULL);
+    (void) qm__xml_add_with(set, "nvpair", "id", "inherited-image_secret",
+                            "name", "image_secret", "value", secret, NULL);
+    g_free(*xml);
+    *xml = qm__walk_text(doc, root);
+}
+
 /* --- to another one ------------------------------------------------------ */
 
 static gboolean
@@ -220,7 +240,7 @@ qm__settings_apply(qm_draft *d, const char *xml, const qm_cib_rsc *vm)
         insert(d, primitive, part);
     for (size_t i = 0; i < G_N_ELEMENTS(kept); i++)
         qm__draft_set_param(d, vm->id, kept[i], qm__rsc_param(vm, kept[i]));
-    /* Its new vault is already encrypted with the cluster's default. */
+    /* Its new vault is already encrypted with this one. */
     if (qm__rsc_param(vm, "image_secret") != NULL)
         qm__draft_set_param(d, vm->id, "image_secret",
                             qm__rsc_param(vm, "image_secret"));

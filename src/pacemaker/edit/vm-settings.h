@@ -24,6 +24,9 @@ typedef struct {
 char *qm__settings_export(const qm_cib *cib, const qm_cib_rsc *vm,
                           bool (*is_generated)(const char *constraint,
                                                const char *resource));
+/* Adds the image_secret that the VM inherits, as from a group, to *@xml.  Both
+ * may be NULL. */
+void qm__settings_keep_secret(char **xml, const char *secret);
 /* CORRUPT, or FORMAT for a later version. */
 bool qm__settings_rename(const char *xml, const qm_renames *renames, char **ret,
                          GError **error);

@@ -51,6 +51,7 @@ static const char *const area_names[] = {
     [QM_AREA_NVRAM] = "nvram",
     [QM_AREA_TPM] = "tpm",
     [QM_AREA_FINGERPRINT] = "fingerprint",
+    [QM_AREA_SECRET] = "secret",
 };
 
 const char *

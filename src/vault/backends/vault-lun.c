@@ -40,6 +40,7 @@ static const struct {
     [QM_AREA_FINGERPRINT] = {640 * KIB, QM_PART_FINGERPRINT_MAX, 2},
     [QM_AREA_DISKS] = {768 * KIB, QM_DISKS_SIZE, 1},
     [QM_AREA_SOURCES] = {832 * KIB, QM_PART_SOURCES_MAX, 2},
+    [QM_AREA_SECRET] = {960 * KIB, QM_PART_SECRET_MAX, 2},
     [QM_AREA_XML] = {MIB, QM_XML_MAX, 2},
     [QM_AREA_NVRAM] = {2 * MIB, QM_PART_NVRAM_MAX, 2},
     [QM_AREA_TPM] = {3584 * KIB, QM_PART_TPM_MAX, 2},
@@ -352,6 +353,45 @@ lun_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
            by_writer(b, &r, (void *) buf, write_once, error);
 }
 
+static bool
+lun_read_image(qm_backend *base, uint64_t offset, void *buf, size_t length,
+               GError **error)
+{
+    lun_backend *b = from_base(base);
+    range r = {AT_IMAGE + offset, length, AT_IMAGE + offset, length};
+
+    return lun_has_writer(b) ? by_writer(b, &r, buf, read_once, error)
+                             : read_by_reader(b, &r, buf, error);
+}
+
+/* A LUN that cannot unmap may still be thin: writing zeros over zeros would
+ * fill its pool. */
+static bool
+erase_once(lun_backend *b, const range *r, void *unused, GError **error)
+{
+    if (!qm__lun_info(b->writer)->thin.zero) {
+        g_autofree uint8_t *old = g_malloc(r->span);
+
+        if (!read_once(b, r, old, error))
+            return false;
+        if (old[0] == 0 && memcmp(old, old + 1, r->span - 1) == 0)
+            return true;
+    }
+    return qm__lun_zero(b->writer, r->start, r->span, false, b->deadline,
+                        error) &&
+           qm__lun_flush(b->writer, b->deadline, error);
+}
+
+static bool
+lun_erase_image(qm_backend *base, uint64_t offset, size_t length,
+                GError **error)
+{
+    range r = {AT_IMAGE + offset, length, AT_IMAGE + offset, length};
+
+    return qm__backend_may_write(base->key != 0, error) &&
+           by_writer(from_base(base), &r, NULL, erase_once, error);
+}
+
 /* --- the right to write -------------------------------------------------- */
 
 /* Steps 1 to 7 of doc/internals/protocol.md, "Acquire", on a new session.  What
@@ -475,6 +515,8 @@ const qm_backend_ops qm__vault_lun_ops = {
     .acquired = lun_acquired,
     .holder = lun_holder,
     .image = lun_image,
+    .read_image = lun_read_image,
+    .erase_image = lun_erase_image,
     .room = lun_room,
     .set_deadline = lun_set_deadline,
 };

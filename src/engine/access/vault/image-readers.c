@@ -12,8 +12,11 @@
 #include "base/each.h"
 #include "base/fail.h"
 #include "base/log.h"
+#include "engine/engine-private.h"
 #include "image-readers.h"
 #include "pacemaker/node-keys.h"
+#include "engine/give-way.h"
+#include "image/image-scrub.h"
 
 #define READ_AT_MOST (5 * QM_S) /* there is a copy on this node */
 
@@ -105,6 +108,67 @@ encrypt(qm_engine *e, qm_image_writer *writer, GError **error)
            qm__image_writer_encrypt(writer, key, error);
 }
 
+typedef struct {
+    qm_engine *e;
+    uint64_t (*rate)(qm_engine *e);
+    int64_t deadline; /* of the save */
+    int64_t until;    /* 0: it has not begun */
+} scrub;
+
+/* The save keeps twice the time that it should need. */
+static int64_t
+spare_time(const scrub *s)
+{
+    int64_t left = qm__remaining(s->deadline);
+    uint64_t rate = s->rate(s->e);
+
+    if (rate == 0)
+        return left / 8;
+    return MIN(left / 4,
+               left - 2 * (int64_t) (s->e->dom->memory / rate + 1) * QM_S);
+}
+
+static int64_t
+pace_scrub(void *opaque, uint64_t left)
+{
+    scrub *s = opaque;
+
+    if (s->until == 0)
+        s->until = qm__now() + MAX(spare_time(s), 0);
+    if (qm__passed(s->until) || !qm__job_may_continue(s->e, NULL))
+        return 0;
+    if (s->e->migration.hints != NULL)
+        qm__hints_progress(s->e->migration.hints);
+    return qm__engine_call(s->e, s->e->t.work);
+}
+
+void
+qm__readers_scrub(qm_engine *e, uint64_t (*rate)(qm_engine *), int64_t deadline)
+{
+    g_autoptr(GError) why = NULL;
+    scrub s = {.e = e, .rate = rate, .deadline = deadline};
+    uint64_t *exposed = &e->save.exposed;
+
+    if (!qm__vault_keeps_images(e->vault))
+        return;
+    if (e->params.image_secret == NULL) {
+        need_nodes(e);
+        if (e->save.old_node != NULL)
+            return;
+    }
+    qm__vault_set_deadline(e->vault, qm__engine_call(e, deadline));
+    if (!qm__image_scrub(e->vault, pace_scrub, &s, exposed, &why))
+        qm__engine_report(e, "erase", "the next save tries again: %s",
+                          why->message);
+    else if (*exposed != QM_EXPOSED_NOTHING)
+        qm__engine_report(e, "erase",
+                          "%" PRIu64 " bytes of older images are left to the "
+                          "next save",
+                          *exposed);
+    else if (s.until != 0)
+        qm__engine_report(e, "erase", "older images are erased");
+}
+
 bool
 qm__readers_new_writer(qm_engine *e, qm_store *store, qm_image_writer **ret,
                        GError **error)
@@ -118,6 +182,7 @@ qm__readers_new_writer(qm_engine *e, qm_store *store, qm_image_writer **ret,
         codec = QM_CODEC_LZ4;
     writer = qm__image_writer_new(store, qm__engine_uuid(e), e->record.image_id,
                                   codec);
+    qm__image_writer_exposed(writer, e->save.exposed);
     if (!encrypt(e, writer, error))
         return false;
     *ret = g_steal_pointer(&writer);
@@ -149,49 +214,66 @@ qm__readers_check_self(qm_engine *e, GError **error)
                     self(e));
 }
 
-/* A node that is offline may come back. */
-static char *
-other_readers(const qm_engine *e, const GArray *nodes, const qm_ring *ring)
+/* For a node, @name, that has no key in @ring.  KEY: the image is kept, even if
+ * the nodes that have one are offline.  CORRUPT: there are none. */
+static GError *
+locked_out(const char *name, const qm_ring *ring, int64_t deadline)
 {
-    GString *names = g_string_new(NULL);
+    g_autoptr(GString) others = g_string_new(NULL);
+    g_autoptr(GArray) nodes = NULL;
+    g_autoptr(GError) why = NULL;
 
+    /* Or the next node would wait for the key that this one has lost. */
+    if (!qm__node_key_publish(name, deadline, &why))
+        qm__warning("cannot publish this node's key: %s", why->message);
+    g_clear_error(&why);
+    if (!qm__node_keys_read(deadline, &nodes, &why))
+        return g_error_new(
+            QM_ERROR, QM_ERROR_KEY,
+            "%s has no key for the saved memory, which is kept (%s)", name,
+            why->message);
     QM_EACH_ITEM (const qm_keyed_node, n, nodes)
         if (n->has_key && qm__ring_has(ring, &n->key) &&
-            g_ascii_strcasecmp(n->name, self(e)) != 0)
-            g_string_append_printf(names, "%s%s", names->len > 0 ? ", " : "",
+            g_ascii_strcasecmp(n->name, name) != 0)
+            g_string_append_printf(others, "%s%s", others->len > 0 ? ", " : "",
                                    n->name);
-    return g_string_free(names, names->len == 0);
+    if (others->len == 0)
+        return g_error_new(QM_ERROR, QM_ERROR_CORRUPT,
+                           "no node has a key for the saved memory any more");
+    return g_error_new(QM_ERROR, QM_ERROR_KEY,
+                       "%s has no key for the saved memory: start it on %s, or "
+                       "use quickmig discard",
+                       name, others->str);
 }
 
 void
 qm__readers_explain(qm_engine *e, const qm_image_reader *reader, GError **why)
 {
     const qm_ring *ring = qm__image_reader_locked_out(reader);
-    int64_t deadline = qm__engine_call(e, e->t.end);
-    g_autoptr(GArray) nodes = NULL;
-    g_autoptr(GError) also = NULL;
-    g_autofree char *others = NULL;
 
     if (ring == NULL)
         return;
     g_clear_error(why);
-    /* Or the next node would wait for the key that this one has lost. */
-    if (!qm__node_key_publish(self(e), deadline, &also))
-        qm__engine_report(e, "keys", "%s", also->message);
-    g_clear_error(&also);
-    if (!qm__node_keys_read(deadline, &nodes, &also)) {
-        g_set_error(why, QM_ERROR, QM_ERROR_KEY,
-                    "%s has no key for the saved memory, which is kept (%s)",
-                    self(e), also->message);
-        return;
-    }
-    others = other_readers(e, nodes, ring);
-    if (others == NULL)
-        g_set_error(why, QM_ERROR, QM_ERROR_CORRUPT,
-                    "no node has a key for the saved memory any more");
-    else
-        g_set_error(why, QM_ERROR, QM_ERROR_KEY,
-                    "%s has no key for the saved memory: start it on %s, or "
-                    "use quickmig discard",
-                    self(e), others);
+    *why = locked_out(self(e), ring, qm__engine_call(e, e->t.end));
+}
+
+char *
+qm__readers_obstacle(qm_vault *vault, const qm_record *record, int64_t deadline)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+    g_autoptr(qm_node_key) own = NULL;
+    g_autoptr(GError) why = NULL;
+    qm_store *store;
+    qm_ring ring;
+
+    if (record->state != QM_STATE_SAVED ||
+        !qm__vault_image(vault, record->image_id, false, &store, NULL) ||
+        !qm__image_read_ring(store, qm_vault_get_info(vault)->uuid,
+                             record->image_id, deadline, &ring, NULL) ||
+        ring.count == 0 || !qm__node_key_ensure(NULL, &own, NULL) ||
+        qm__ring_has(&ring, qm__node_key_public(own)) ||
+        !qm__cluster_open(deadline, &cluster, NULL))
+        return NULL;
+    why = locked_out(qm__cluster_self(cluster)->name, &ring, deadline);
+    return why->code == QM_ERROR_KEY ? g_strdup(why->message) : NULL;
 }

@@ -14,6 +14,8 @@
 #include <uuid/uuid.h>
 #include "base/fail.h"
 #include "engine/engine-private.h"
+#include "vault/part.h"
+#include "image-secret.h"
 
 #define MARK_PLAIN "plain" /* in an offer: the state is not encrypted */
 
@@ -135,4 +137,17 @@ qm__engine_target_has_key(qm_engine *e, const qm_node *target, GError **error)
                                                  : "has another value",
         target->name, e->resource != NULL ? e->resource : "VM", target->name,
         secret);
+}
+
+bool
+qm__engine_record_secret(qm_engine *e, GError **error)
+{
+    int64_t deadline = qm__engine_call(e, e->t.work);
+    g_autofree char *recorded = NULL;
+
+    qm__vault_set_deadline(e->vault, deadline);
+    return qm__vault_read_secret(e->vault, &recorded, error) &&
+           (g_strcmp0(recorded, e->params.image_secret) == 0 ||
+            (qm__engine_need_vault(e, deadline, error) &&
+             qm__vault_write_secret(e->vault, e->params.image_secret, error)));
 }
