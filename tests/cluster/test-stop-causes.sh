@@ -77,7 +77,7 @@ step_tools() {
     with_all restarts sh -c 'crm --wait resource stop shop && crm --wait resource start shop'
     on n1 pcs tag delete shop
     say "the resource is deleted"
-    on n1 crm --force configure delete web
+    on n1 cibadmin --delete --xpath "//primitive[@id='web']"
     cluster_idle
     has_shut_down web
 }
@@ -85,7 +85,7 @@ step_tools() {
 step_deleted_with_save() {
     vm_create kept file stop_action=save -- "${GUEST[@]}"
     start kept
-    on n1 crm --force configure delete kept
+    on n1 cibadmin --delete --xpath "//primitive[@id='kept']"
     cluster_idle
     [[ $(on n1 quickmig status --json --vault "${VM_VAULT[kept]}" |
         jq -r '.vms[0].state') == SAVED ]] || die "stop_action=save was ignored"
@@ -163,7 +163,7 @@ step_touched_after_flush() {
 step_no_reaction() {
     say "a guest without ACPI, on a LUN that is too large to be read"
     DISK_SIZE=2T vm_create deaf dir stop_action= shutdown_timeout=3 -- "${GUEST[@]}"
-    start deaf 's|<acpi/>||'
+    start deaf 's|</cmdline>| acpi=off&|'
     on n1 crm resource stop deaf
     is deaf SAVED
     start_asks deaf "could not be read in full"

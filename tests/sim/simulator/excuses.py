@@ -107,8 +107,6 @@ class Excuses:
                     any(map(self.cluster.is_unclean,
                             self.world.nodes.values())))
         latest = self.world.guest(vm).latest
-        if vm in self.disabled and not self.cluster.is_wanted(vm):
-            self.asked_off.add(vm)
         yield job.ended, timeout / 3
         if (not self.cluster.works(node) and self.cluster.is_leaving(node) and
                 (not job.ended() or holds_up_failover())):
@@ -160,6 +158,10 @@ class Excuses:
                           "no command has named it")
 
     # --- guests ---
+
+    def powering_down(self, guest):
+        if guest.name in self.disabled:
+            self.asked_off.add(guest.name)
 
     def resuming(self, guest):
         self.destroyed.discard(guest.name)

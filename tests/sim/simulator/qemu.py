@@ -155,6 +155,7 @@ class Qemu:
         yield 0.1 * self.guest.slowness
         yield lambda: not self.node.cut
         if self.runs() and not self.guest.deaf:
+            self.host.world.excuses.powering_down(self.guest)
             self.host.notify(self, GUEST_SHUTDOWN)
             self.end(SHUT_DOWN)
 
