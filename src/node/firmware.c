@@ -24,7 +24,7 @@
 
 #define LOOK_S     1
 #define PAUSE_MIN  5  /* looks for each process, on average */
-#define BURST      10 /* processes that need not wait for that */
+#define BURST      60 /* processes that need not wait for that */
 #define PAUSE_MAX  60 /* after failures */
 #define AT_MOST_MS 30000
 #define LOOKS      8            /* at a file that is being written to */
