@@ -24,8 +24,9 @@ has_shut_down() { # VM
 }
 
 boots() { # VM
-    guest_wait_boot "$1" "${VM_BOOT[$1]}" 90 || die "the old memory of $1 has resumed"
-    guest_wait_ticks "$1" 3 60
+    cluster_idle
+    guest_wait_ticks "$1" 3 90 || die "$1 is silent"
+    [[ $(guest_boot_id "$1") != "${VM_BOOT[$1]}" ]] || die "the old memory of $1 has resumed"
     vm_remember "$1"
 }
 
