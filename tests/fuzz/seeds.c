@@ -89,7 +89,7 @@ put_records(void)
 static void
 put_disks(void)
 {
-    const qm_disk_note note = {"vda", 7, "beaf11", 1 << 26, false};
+    const qm_disk_note note = {"vda", 7, "beaf11", 1 << 26};
     g_autoptr(GArray) notes = g_array_new(FALSE, FALSE, sizeof note);
     uint8_t block[QM_DISKS_SIZE];
 
