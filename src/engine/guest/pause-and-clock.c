@@ -16,16 +16,16 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/json-walk.h"
 #include "engine/engine-private.h"
 #include "engine/job-record.h"
 #include "health.h"
-#include "libvirt-jobs.h"
 #include "virt/agent-reply.h"
 
 #define NOTE        "resume"
 #define CLOCK_TIME  (3 * QM_S) /* for the guest's agent to answer */
 #define CLOCK_AGAIN (100 * QM_MS)
-#define CLOCK_LATE  (300 * QM_MS) /* an answer: the time was old by then */
+#define CLOCK_RIGHT (500 * QM_MS) /* a deviation that a monitor accepts */
 
 /* --- pauses -------------------------------------------------------------- */
 
@@ -144,37 +144,55 @@ qm__engine_changed(const qm_engine *e)
 
 static bool
 ask_agent(qm_engine *e, const uint8_t *uuid, const char *command,
-          int64_t deadline, GError **error)
+          int64_t deadline, char **ret_reply, GError **error)
 {
-    g_autofree char *reply = NULL;
     g_autoptr(qm_vm) vm = NULL;
 
     return qm__vm_open(e->params.hypervisor, uuid, deadline, &vm, error) &&
-           qm__vm_agent(vm, command, deadline, &reply, error) &&
-           qm__agent_read_done(reply, error);
+           qm__vm_agent(vm, command, deadline, ret_reply, error);
 }
 
-/* An agent that took long to answer got a time that is old by now: once more.
- * The note stays if the guest was paused again meanwhile. */
+static bool
+read_clock(qm_engine *e, const uint8_t *uuid, int64_t deadline, bool *ret_right,
+           GError **error)
+{
+    int64_t before = g_get_real_time(), time;
+    g_autofree char *reply = NULL;
+    g_autoptr(JsonNode) root = NULL;
+
+    if (!ask_agent(e, uuid, "{\"execute\":\"guest-get-time\"}", deadline,
+                   &reply, error))
+        return false;
+    root = json_from_string(reply, NULL);
+    time = qm__json_number_of(root, "return") / 1000;
+    *ret_right =
+        time > before - CLOCK_RIGHT && time < g_get_real_time() + CLOCK_RIGHT;
+    return true;
+}
+
+/* The agent has just answered, so the time is not old when it arrives.  Its
+ * reply waits for hwclock, which may be slow or fail after the clock is set. */
 static bool
 set_clock(qm_engine *e, const uint8_t *uuid, int64_t deadline, GError **error)
 {
-    g_autofree char *before = qm__note_read(uuid, QM_NOTE_CLOCK), *now = NULL;
+    g_autofree char *command = qm__agent_set_time(g_get_real_time());
+    g_autofree char *reply = NULL;
 
-    for (int i = 0; i < 2; i++) {
-        g_autofree char *command = qm__agent_set_time(g_get_real_time());
-        int64_t late = qm__deadline_in(CLOCK_LATE);
-
-        if (!ask_agent(e, uuid, command, deadline, error))
-            return false;
-        if (!qm__passed(late))
-            break;
-    }
-    now = qm__note_read(uuid, QM_NOTE_CLOCK);
-    if (g_strcmp0(before, now) == 0)
-        qm__note_remove(uuid, QM_NOTE_CLOCK);
+    if (!ask_agent(e, uuid, command, deadline, &reply, error) ||
+        !qm__agent_read_done(reply, error))
+        return false;
     qm__engine_report(e, "clock", "set through the guest's agent");
     return true;
+}
+
+/* @note: as it was before.  The guest may have been paused again since. */
+static void
+forget_clock(const uint8_t *uuid, const char *note)
+{
+    g_autofree char *now = qm__note_read(uuid, QM_NOTE_CLOCK);
+
+    if (g_strcmp0(note, now) == 0)
+        qm__note_remove(uuid, QM_NOTE_CLOCK);
 }
 
 /* libvirt notices a moment after the restore that the agent is there. */
@@ -183,26 +201,27 @@ qm__engine_correct_clock(qm_engine *e)
 {
     int64_t deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
     const uint8_t *uuid = qm__engine_uuid(e);
+    g_autofree char *note = NULL, *reply = NULL;
+    g_autoptr(GError) why = NULL;
 
     if (qm__engine_need_xml(e, NULL) && !e->dom->has_agent) {
         qm__note_remove(uuid, QM_NOTE_CLOCK);
         return;
     }
     qm__clock_falls_behind(uuid); /* libvirt may have resumed it */
-    for (;;) {
-        g_autoptr(GError) why = NULL;
-
-        if (set_clock(e, uuid, deadline, &why))
-            return;
-        if (qm__remaining(deadline) < CLOCK_AGAIN) {
-            qm__engine_report(e, "clock",
-                              "the guest's clock is behind until its agent "
-                              "answers: %s",
-                              why->message);
-            return;
-        }
+    note = qm__note_read(uuid, QM_NOTE_CLOCK);
+    while (!ask_agent(e, uuid, QM_AGENT_PING, deadline, &reply, &why) &&
+           qm__remaining(deadline) > CLOCK_AGAIN) {
+        g_clear_error(&why);
         g_usleep(CLOCK_AGAIN);
     }
+    if (why == NULL && set_clock(e, uuid, deadline, &why))
+        forget_clock(uuid, note);
+    else
+        qm__engine_report(e, "clock",
+                          "the guest's clock is behind until its agent "
+                          "answers: %s",
+                          why->message);
 }
 
 void
@@ -214,15 +233,8 @@ qm__engine_set_clock(qm_engine *e)
         qm__note_remove(qm__engine_uuid(e), QM_NOTE_CLOCK);
 }
 
-/* Some agents set the clock, and then fail for want of hwclock.  Repeating that
- * would disturb NTP for ever.  A frozen guest refuses only until its thaw. */
-static bool
-has_refused(qm_engine *e, const uint8_t *uuid, int64_t deadline)
-{
-    return !qm__passed(deadline) && !qm__busy_frozen(e->vm, deadline) &&
-           ask_agent(e, uuid, QM_AGENT_PING, deadline, NULL);
-}
-
+/* It reads the clock first: a set that seemed to fail may have worked, and
+ * repeating it for ever would disturb NTP. */
 void
 qm__engine_catch_up_clock(qm_engine *e, const uint8_t *uuid)
 {
@@ -230,21 +242,18 @@ qm__engine_catch_up_clock(qm_engine *e, const uint8_t *uuid)
     g_autofree char *note = qm__note_read(uuid, QM_NOTE_CLOCK);
     g_autofree char *lock = qm__slot_path(uuid, QM_SLOT_GUEST);
     g_autoptr(GError) why = NULL;
+    bool done;
 
     if (note == NULL)
         return;
     g_clear_pointer(&e->lock, qm__lock_release); /* the agent may hang */
     if (qm__lock_is_held(lock))
         return;
-    if (!ask_agent(e, uuid, QM_AGENT_PING, deadline, &why)) {
-        if (why->code == QM_ERROR_UNSUPPORTED) /* it has no channel */
-            qm__note_remove(uuid, QM_NOTE_CLOCK);
-        return;
-    }
-    deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
-    if (set_clock(e, uuid, deadline, &why) || !has_refused(e, uuid, deadline))
-        return;
-    qm__note_remove(uuid, QM_NOTE_CLOCK);
-    qm__engine_report(e, "clock", "the guest's agent refuses to set it: %s",
-                      why->message);
+    if (!read_clock(e, uuid, deadline, &done, &why))
+        done = why->code == QM_ERROR_UNSUPPORTED; /* it has no channel */
+    else if (!done)
+        done = set_clock(e, uuid, MIN(e->t.end, qm__deadline_in(CLOCK_TIME)),
+                         NULL);
+    if (done)
+        forget_clock(uuid, note);
 }
