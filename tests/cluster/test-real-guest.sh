@@ -7,7 +7,8 @@
 # A Debian guest with systemd, ext4, qemu-guest-agent and PostgreSQL, as virt-install
 # defines it, goes through daily administration and a node failure while a client
 # outside commits rows.  No acknowledged commit is lost, the guest reboots only when
-# it must, and pg_amcheck and e2fsck find no damage.
+# it must, and pg_amcheck and e2fsck find no damage.  No option is given, yet it sees no I/O
+# error, and a secret from its memory is found neither on the storage nor on a cable.
 #
 # usage: test-real-guest.sh [qcow2|lun|ceph]...
 set -euo pipefail
@@ -54,6 +55,74 @@ check_ledger() {
     [[ $count -le 1 ]] || die "$count rows are newer than the restored backup"
 }
 
+# Through the agent's channel, so that the test itself puts it on no cable or disk.  The
+# random bytes keep compression from hiding it.
+plant_secret() { # NODE
+    local copies
+    LAB_POLL=1 lab_wait_until 60 on "$1" virsh domtime db || die "no guest agent"
+    # shellcheck disable=SC2016 # for the guest's shell
+    copies=$(guest_run "$1" 's=$(cat); for i in $(seq 8); do head -c 256K /dev/urandom; echo $s
+        done >/dev/shm/secret; grep -ac $s /dev/shm/secret' "$SECRET")
+    [[ $copies == 8 ]] || die "the guest has no secret"
+}
+
+# Every migration has n1 at one end.
+start_listeners() {
+    local cable
+    LISTENERS=()
+    for cable in eth0 eth1; do
+        on n1 python3 "$QM_SRC/tests/cluster/overhear.py" $cable "$SECRET" \
+            "$QM_LAB_DIR/listening-$cable" >"$QM_LAB_DIR/overheard-$cable" &
+        LISTENERS+=($!)
+        lab_wait_until 20 test -e "$QM_LAB_DIR/listening-$cable" || die "nobody listens"
+    done
+}
+
+step_check_cables() {
+    local cable bytes hits
+    rm "$QM_LAB_DIR"/listening-*
+    wait "${LISTENERS[@]}"
+    for cable in eth0 eth1; do
+        read -r bytes hits <"$QM_LAB_DIR/overheard-$cable"
+        say "$cable: $bytes bytes"
+        [[ $cable == eth1 || $bytes -gt 0 ]] || die "nothing was heard on $cable"
+        [[ $hits == 0 ]] || die "the secret has crossed $cable $hits times"
+    done
+}
+
+check_storage() {
+    is_false grep -rlF "$SECRET" "$QM_LAB_DIR"/{shared,luns} || die "the storage has the secret"
+}
+
+clock_is_set() { # NODE
+    local before
+    before=$(date +%s)
+    on "$1" test ! -e "/run/quickmig/vm/$(on "$1" virsh -q domuuid db)/clock" &&
+        [[ $(sql 'SELECT extract(epoch FROM now())::bigint') -ge $((before - 1)) ]]
+}
+
+# Its kernel logs each failed request.
+check_no_io_error() {
+    local log
+    log=$(guest_run "$1" 'dmesg | grep -c "Linux version"; dmesg | grep -ci "I/O error"')
+    [[ $log == $'1\n0' ]] || die "the guest saw I/O errors, or has no log: $log"
+}
+
+guest_run() { # NODE SCRIPT [INPUT]; prints its output
+    local command pid
+    command=$(jq -nc --arg script "$2" --arg input "${3:-.}" '{execute: "guest-exec", arguments:
+        {path: "sh", arg: ["-c", $script], "input-data": $input | @base64, "capture-output": true}}')
+    pid=$(on "$1" virsh -q qemu-agent-command db "$command" | jq .return.pid)
+    lab_wait_until 30 has_exited "$1" "$pid" || die "the guest does not run: $2"
+    jq -r '.return["out-data"]' "$QM_LAB_DIR/exec.json" | base64 -d
+}
+
+has_exited() { # NODE PID
+    on "$1" virsh -q qemu-agent-command db \
+        '{"execute":"guest-exec-status","arguments":{"pid":'"$2"'}}' >"$QM_LAB_DIR/exec.json" &&
+        jq -e .return.exited "$QM_LAB_DIR/exec.json"
+}
+
 expect_guest() { # resumed|booted NODE
     local previous=${BOOT_ID:-} seen=booted
     wait_for_commits
@@ -63,6 +132,11 @@ expect_guest() { # resumed|booted NODE
     [[ $(on "$2" virsh -q domstate db) == running ]] || die "db does not run on $2"
     [[ $(vm_copies db) == 1 ]] || die "db does not have exactly one copy"
     check_ledger
+    [[ $seen == resumed ]] || plant_secret "$2"
+    check_no_io_error "$2"
+    [[ $seen == booted ]] || LAB_POLL=1 lab_wait_until 30 clock_is_set "$2" ||
+        die "the guest's clock stays behind, or is set again and again"
+    check_storage
     say "db $seen on $2; $(commits) commits, none lost"
 }
 
@@ -78,12 +152,10 @@ restore() { # FILE
 # STORAGE_STEPS.
 storage_qcow2() {
     share_up
-    DISK=$SHARED/db.qcow2,cache=none DISK_FILE=$QM_LAB_DIR/shared/db.qcow2
-    # quickmig cannot tell that a FUSE mount is shared.
-    PROTECT_OPTIONS=(--vault "$SHARED/db-vault" --force)
-    STORAGE_STEPS=(share_full share_cut_off)
+    DISK=$SHARED/db.qcow2 DISK_FILE=$QM_LAB_DIR/shared/db.qcow2 PROTECT_OPTIONS=()
+    STORAGE_STEPS=(share_cut_off share_full)
     lab slow-qemu n2 3
-    on n1 mkdir "$SHARED/db-vault"
+    on n1 quickmig pool add vms "$SHARED/vaults"
     qemu-img convert -f raw -O qcow2 "$IMAGE" "$DISK_FILE"
 }
 
@@ -95,6 +167,7 @@ storage_lun() {
     DISK=source.protocol=iscsi,source.host.name=${BASH_REMATCH[1]}
     DISK+=,source.host.port=${BASH_REMATCH[2]},source.name=${BASH_REMATCH[3]}
     DISK_FILE=$(lab lun path db-disk)
+    STORAGE_STEPS=(target_away lun_fails_writes)
     restore "$IMAGE"
 }
 
@@ -125,7 +198,7 @@ step_install() {
         --noautoconsole
     start_client
     expect_guest booted n1
-    LAB_POLL=1 lab_wait_until 60 on n1 virsh domtime db || die "no guest agent"
+    start_listeners
 }
 
 step_protect() {
@@ -154,9 +227,30 @@ step_share_cut_off() {
     log_count_exceeds n1 'locked again' 0 || die "the locks were not renewed"
 }
 
+step_target_away() {
+    lab target kill
+    lab_wait_until 30 log_count_exceeds n1 'vda.*reconnecting' 0 || die "the gate has not noticed"
+    lab target start
+    expect_guest resumed n1
+}
+
+set_read_only() { # 0|1
+    on sw tgtadm --lld iscsi --mode logicalunit --op update --lun 1 \
+        --tid "$(sed -n 's/^TID=//p' "$QM_LAB_DIR/luns/db-disk.conf")" --params "readonly=$1"
+}
+
+step_lun_fails_writes() {
+    set_read_only 1
+    lab_wait_until 60 paused_by_disk n1 db || die "the guest is not paused"
+    set_read_only 0
+    expect_guest resumed n1
+}
+
 step_move() {
-    on n1 quickmig move db n2
+    on n1 crm resource move db n2
     vm_wait_node db n2
+    on n1 crm resource clear db
+    cluster_idle
     expect_guest resumed n2
 }
 
@@ -168,10 +262,23 @@ step_standby() {
     cluster_idle
 }
 
+# By default, only a guest on files is saved for a stop that may last.
 stop_vm() {
+    [[ $DISK == /* ]] || on n1 quickmig set db stop_action=save
     on n1 quickmig stop db
+    [[ $DISK == /* ]] || on n1 crm_resource --resource db --delete-parameter stop_action
     [[ $(vm_record db state) == SAVED ]] || die "db is not saved"
     vm_is_gone db || die "db still runs"
+    check_storage
+}
+
+step_stop_start() {
+    on n1 crm resource stop db
+    cluster_idle 300
+    [[ $(vm_record db state) == OFF ]] || die "db is not shut down"
+    on n1 crm resource start db
+    cluster_idle
+    expect_guest booted "$(vm_node db)"
 }
 
 # Reading the disk of a saved VM must not cost it its memory.
@@ -247,21 +354,22 @@ step_check_file_system() {
     e2fsck -fn "$raw.1" || die "e2fsck found damage"
 }
 
-# The storage faults need the error policy, which the first migration brings.
 run_on() ( # STORAGE
     local step STORAGE_STEPS=()
     cluster_up 2
     "storage_$1"
-    for step in install protect move standby "${STORAGE_STEPS[@]}" stop_back_up_start \
-        restore_backup $(with_all echo panics) node_failure check_database check_file_system; do
+    for step in install protect "${STORAGE_STEPS[@]}" move $(with_all echo standby) \
+        stop_back_up_start $(with_all echo restore_backup) stop_start $(with_all echo panics) \
+        check_cables node_failure check_database check_file_system; do
         say "--- $1: ${step//_/ }"
         "step_$step"
     done
-    echo "shown: real-guest: $1: $(commits) PostgreSQL commits during protect, move," \
-        "standby, stop, restore and failover; none lost"
+    echo "shown: real-guest: $1: $(commits) PostgreSQL commits during protect, a storage outage," \
+        "move, stop and failover; none lost, no I/O error, no secret readable"
 )
 
 lab_requires
+SECRET=$(head -c 24 /dev/urandom | base32 -w 0 | tr -d =)
 IMAGE=$("$QM_SRC/tests/lab/debian-guest/build")
 if [[ $# -eq 0 ]]; then
     set -- qcow2
