@@ -41,8 +41,6 @@ src_libqmvault_la_SOURCES += \
 	src/base/mount-probe.h \
 	src/base/mounts.c \
 	src/base/mounts.h \
-	src/base/node-key.c \
-	src/base/node-key.h \
 	src/base/pace.c \
 	src/base/pace.h \
 	src/base/parse.c \
@@ -94,3 +92,9 @@ endif
 
 # libquickmig does not link json-glib.
 src_libqmcore_la_SOURCES += src/base/json-walk.c src/base/json-walk.h
+
+# Not in libquickmig, which does not link libcrypto.
+src_libqmcore_la_SOURCES += \
+	src/base/node-key.c \
+	src/base/node-key.h \
+	$(NULL)
