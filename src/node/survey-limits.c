@@ -2,21 +2,16 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * With Pacemaker's default limits, a full node that shuts down launches more
- * saves than can finish, and is fenced after 20 minutes.  One quickmigd keeps
- * the three cluster properties at what the fullest node needs, unless the
- * administrator has set them.
+ * saves than can finish, and is fenced after 20 minutes.  One quickmigd
+ * calculates what the fullest node needs, and its reconciler sets that.
  */
 #include "config.h"
 #include <string.h>
-#include "base/log.h"
-#include "pacemaker/edit/managed-property.h"
-#include "pacemaker/rest.h"
 #include "rating/evacuation-time.h"
 #include "survey-publish.h"
 
 #define GIGABIT         UINT64_C(125000000) /* bytes/s, if nothing is known */
 #define ESCALATION_STEP 600                 /* s: so that it seldom changes */
-#define CALL            (10 * QM_S)
 
 /* 0: Pacemaker's default suffices. */
 typedef struct {
@@ -73,33 +68,22 @@ tighten(limits *to, const qm_node_load *l)
 void
 survey_limits(const survey *s)
 {
-    g_autoptr(qm_draft) draft = NULL;
-    g_autoptr(GError) why = NULL;
+    g_autofree char *text = NULL;
     limits wanted = {0};
 
-    if (!is_responsible(s))
+    if (!is_responsible(s)) {
+        survey_write(s->dir, QM_SURVEY_LIMITS, "", NULL);
         return;
+    }
     for (const char *const *n = qm__told_nodes(s->told); *n != NULL; n++) {
         g_auto(qm_node_load) l = {0};
 
         read_load(s, *n, &l);
         tighten(&wanted, &l);
     }
-    for (size_t i = 0; i < QM_COPY_ACTIONS; i++)
-        qm__managed_property_set(s->cib, &draft, qm__copy_actions[i].property,
-                                 wanted.actions[i]);
-    qm__managed_property_set(s->cib, &draft, QM_ESCALATION,
-                             wanted.escalation_s);
-    /* While VMs leave a node, it needs the limits that it had. */
-    if (draft == NULL || qm__dc_state(qm__deadline_in(CALL)) != QM_DC_IDLE)
-        return;
-    if (qm__draft_commit_if(draft, s->cib->epoch, &why))
-        qm__notice(
-            "the fullest node needs %s=%u, %s=%u and " QM_ESCALATION
-            "=%u (0: Pacemaker's default); updated those that you have not set",
-            qm__copy_actions[0].property, wanted.actions[0],
-            qm__copy_actions[1].property, wanted.actions[1],
-            wanted.escalation_s);
-    else
-        qm__info("cannot update Pacemaker's limits yet: %s", why->message);
+    text = g_strdup_printf("%s %u\n%s %u\n" QM_ESCALATION " %u",
+                           qm__copy_actions[0].property, wanted.actions[0],
+                           qm__copy_actions[1].property, wanted.actions[1],
+                           wanted.escalation_s);
+    survey_write(s->dir, QM_SURVEY_LIMITS, "", text);
 }

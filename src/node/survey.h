@@ -49,6 +49,9 @@ typedef struct {
 bool
 qm__survey_now(const char *const *resources, int64_t deadline, GError **error);
 
+/* Lines "PROPERTY VALUE" for the reconciler; 0: Pacemaker's default. */
+#define QM_SURVEY_LIMITS "limits"
+
 const char *survey_dir(void);
 /* The caller frees. */
 char *survey_file(const char *dir, const char *resource, const char *suffix);

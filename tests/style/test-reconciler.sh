@@ -21,4 +21,5 @@ resource-agents/failed-monitor.c
 resource-agents/ignored-failures.c
 src/engine/action/postpone.c
 src/engine/definition/resource-size.c
+src/engine/firmware/firmware-erase.c
 LIST

@@ -4,12 +4,16 @@
  * This node's permanent attributes.  Its capacity and key are checked once for
  * each start of quickmigd.  Its NFS client names let a survivor end its leases;
  * they stay while nothing is mounted, because each change runs the scheduler.
+ * Also the cluster's limits, if this node's survey calculates them.
  */
 #include "config.h"
 #include <sys/sysinfo.h>
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/key-file.h"
+#include "base/log.h"
+#include "node/survey.h"
+#include "pacemaker/edit/managed-property.h"
 #include "pacemaker/nfs-clients.h"
 #include "pacemaker/node-keys.h"
 #include "pacemaker/rest.h"
@@ -34,6 +38,25 @@ publish_capacity(const char *node, int64_t deadline, GError **error)
     return qm__cluster_publish_capacity(node, cpu, memory, deadline, error);
 }
 
+/* While VMs leave a node, it needs the limits that it had. */
+static bool
+set_limits(const qm_cib *cib, int64_t deadline, GError **error)
+{
+    g_autofree char *text = survey_read(survey_dir(), QM_SURVEY_LIMITS, "");
+    g_auto(GStrv) words = g_strsplit_set(text != NULL ? text : "", " \n", -1);
+    g_autoptr(qm_draft) draft = NULL;
+
+    for (char **w = words; w[0] != NULL && w[1] != NULL; w += 2)
+        qm__managed_property_set(cib, &draft, w[0],
+                                 (unsigned) g_ascii_strtoull(w[1], NULL, 10));
+    if (draft == NULL || qm__dc_state(deadline) != QM_DC_IDLE)
+        return true;
+    qm__notice("updating the cluster properties that you have not set, for the "
+               "fullest node (0: Pacemaker's default): %s",
+               g_strdelimit(text, "\n", ' '));
+    return qm__draft_commit_if(draft, cib->epoch, error);
+}
+
 bool
 qm__host_attributes_reconcile(const qm_pass *p, GError **error)
 {
@@ -52,7 +75,8 @@ qm__host_attributes_reconcile(const qm_pass *p, GError **error)
            (checked || (publish_capacity(self, deadline, error) &&
                         qm__node_key_publish(self, deadline, error) &&
                         qm__store_text(marker, "", error))) &&
-           qm__firmware_erase_pending(p->cib, self, deadline, error);
+           qm__firmware_erase_pending(p->cib, self, deadline, error) &&
+           set_limits(p->cib, deadline, error);
 }
 
 void
