@@ -76,9 +76,9 @@ no_qemu() {
     ! lab exec n1 pgrep -a qemu-system || fail "a QEMU was left behind"
 }
 
-# Nothing but guards against late calls.
+# Nothing but guards against late calls, and the note that a resume leaves.
 no_fifo() {
     local left
-    left=$(lab exec n1 find "$RUN" -type p -o -type f)
+    left=$(lab exec n1 find "$RUN" -type p -o -type f ! -name clock)
     [[ -z $left ]] || fail "left behind: $left"
 }

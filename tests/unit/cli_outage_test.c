@@ -4,7 +4,10 @@
  * Why a VM is down: what Pacemaker, and its history, say of starts that failed.
  */
 #include "config.h"
+#include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "cli/print.h"
 #include "cli/status.h"
 #include "ops/diagnose/outage.h"
@@ -179,6 +182,18 @@ brief_status_names_nodes(void **state)
 }
 
 static void
+brief_vms_on_terminal(const qm_status_result *r, GString *out)
+{
+    int terminal = posix_openpt(O_RDWR | O_NOCTTY), saved = dup(STDOUT_FILENO);
+
+    assert_int_equal(dup2(terminal, STDOUT_FILENO), STDOUT_FILENO);
+    cli_brief_vms(r, out);
+    assert_int_equal(dup2(saved, STDOUT_FILENO), STDOUT_FILENO);
+    close(saved);
+    close(terminal);
+}
+
+static void
 brief_status_fits(void **state)
 {
     g_autofree char *name = g_strnfill(70, 'v');
@@ -196,7 +211,7 @@ brief_status_fits(void **state)
         g_ptr_array_add(r.vms, &vm);
         g_array_append_val(r.statuses, status);
     }
-    cli_brief_vms(&r, out);
+    brief_vms_on_terminal(&r, out);
     lines = g_strsplit(out->str, "\n", -1);
     for (char **l = lines; *l != NULL; l++)
         assert_in_range(strlen(*l), 0, 100);

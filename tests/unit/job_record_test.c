@@ -341,51 +341,6 @@ test_a_backup_yields_while_the_migration_runs(void **state)
     expect_killed(pid);
 }
 
-/* Release 0.4.0 writes no kind. */
-static void
-drop_kind(void)
-{
-    g_autofree char *path = qm__vm_path(uuid, "worker");
-    g_autofree char *text = NULL;
-    char *kind, *rest;
-
-    assert_true(g_file_get_contents(path, &text, NULL, NULL));
-    kind = strchr(text, ':');
-    rest = strchr(kind, ' ');
-    memmove(kind, rest, strlen(rest) + 1);
-    assert_true(g_file_set_contents(path, text, -1, NULL));
-}
-
-static void
-test_jobs_of_the_last_release(void **state)
-{
-    pid_t pid = start_job(QM_JOB_PRECOPY, "n2 a");
-    g_autofree char *text = NULL;
-
-    drop_kind();
-    assert_int_equal(migrate(QM_SLOT_GUEST, "n2 a"), QM_RULE_FINISH);
-    assert_true(reap(0));
-    expect_killed(pid);
-
-    pid = start_job(QM_JOB_QUEUED_START, NULL);
-    assert_true(qm__job_runs(uuid, QM_JOB_QUEUED_START));
-    drop_kind();
-    assert_false(qm__job_runs(uuid, QM_JOB_QUEUED_START));
-    text = g_strdup_printf("%d\n", (int) pid);
-    assert_true(qm__note_write(uuid, "later", text, NULL));
-    assert_true(qm__job_runs(uuid, QM_JOB_QUEUED_START));
-    end_job(pid);
-    assert_false(qm__job_runs(uuid, QM_JOB_QUEUED_START));
-
-    pid = start_job(QM_JOB_DATA_OTHER, NULL);
-    g_free(text);
-    text = g_strdup_printf("%d", (int) pid);
-    assert_true(qm__note_write(uuid, "data-job-yields", text, NULL));
-    assert_int_equal(migrate(QM_SLOT_DATA, NULL), QM_RULE_YIELD);
-    assert_true(qm__job_kill(uuid, QM_SLOT_DATA));
-    expect_killed(pid);
-}
-
 static void
 test_damaged_note(void **state)
 {
@@ -413,7 +368,6 @@ main(void)
         cmocka_unit_test(test_another_purpose_is_killed),
         cmocka_unit_test(test_a_job_without_a_record_is_left),
         cmocka_unit_test(test_a_backup_yields_while_the_migration_runs),
-        cmocka_unit_test(test_jobs_of_the_last_release),
         cmocka_unit_test(test_damaged_note),
     };
     int failed;

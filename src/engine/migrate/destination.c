@@ -289,7 +289,8 @@ can_read(qm_engine *e, const qm_message *offer, GError **error)
     return qm__engine_need_xml(e, error) && qm__engine_need_key(e, error) &&
            qm__engine_check_mark(e, offer->job.source_name,
                                  offer->offer.key_mark, error) &&
-           (offer->job.direct || qm__readers_check_self(e, error));
+           (!qm__transport_kind(offer->job.direct)->uses_image ||
+            qm__readers_check_self(e, error));
 }
 
 bool
