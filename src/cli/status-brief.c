@@ -104,10 +104,12 @@ storage_problem(const qm_status_result *r, guint i)
     const qm_vm_status *s = &g_array_index(r->statuses, qm_vm_status, i);
     const qm_vm_report *vm = r->vms->pdata[i];
 
+    /* A file server's outage explains the vault's error; a pause does not. */
+    if (vm->error != NULL && vm->away == NULL &&
+        (s->stall == NULL || s->health == QM_GUEST_IO_ERROR))
+        return vm->error->message;
     if (s->stall != NULL)
         return s->stall;
-    if (vm->error != NULL && vm->away == NULL)
-        return vm->error->message;
     if (qm__same(s->storage, "reconnecting"))
         return "reconnecting to a LUN; guest I/O is blocked";
     if (qm__same(s->storage, "fenced"))

@@ -9,6 +9,7 @@
 #include "health-report.h"
 
 #define QM_STALL_IO_ERROR "paused: I/O error on a disk"
+#define QM_STALL_NO_SPACE "paused: no space for " /* and the disks */
 
 /* @kind: QM_GUEST_IO_ERROR or QM_GUEST_NO_STORAGE.  @text: "paused: no space
  * for vda".  Needs no lock.  Returns whether that is new. */

@@ -50,7 +50,7 @@ waits_for_room(qm_engine *e)
     if (!qm__vm_no_room(e->vm, qm__engine_call(e, e->t.end), &disks, &why) ||
         disks == NULL || qm__files_lost_locks(e))
         return false;
-    text = g_strconcat("paused: no space for ", disks, NULL);
+    text = g_strconcat(QM_STALL_NO_SPACE, disks, NULL);
     report_pause(e, text);
     qm__engine_report(e, "disk",
                       "no space left for %s: the guest is paused, and resumes "

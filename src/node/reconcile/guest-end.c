@@ -52,16 +52,18 @@ has_dead_gate(const qm_local *note)
 static bool
 waits_for_storage(qm_vm *vm, const qm_local *note)
 {
-    g_autofree char *full = NULL;
+    g_autofree char *full = NULL, *text = NULL;
 
     if (qm__vm_no_room(vm, qm__deadline_in(CALL_LIMIT), &full, NULL) &&
         full == NULL &&
         (has_dead_gate(note) ||
          !qm__vm_can_retry(vm, qm__deadline_in(CALL_LIMIT))))
         return false;
+    text = g_strconcat(full != NULL ? QM_STALL_NO_SPACE : QM_STALL_IO_ERROR,
+                       full, NULL);
     if (qm__stall_get(note->uuid, note->generation, NULL) == QM_GUEST_UNKNOWN)
         (void) qm__stall_set(note->uuid, note->generation, QM_GUEST_IO_ERROR,
-                             QM_STALL_IO_ERROR);
+                             text);
     return true;
 }
 
