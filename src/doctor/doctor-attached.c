@@ -105,7 +105,7 @@ cli_check_ungated(cli_examination *x)
             g_strdup_printf("%u of its disks are neither iSCSI nor "
                             "reserved: only fencing protects them",
                             look->ungated_disks),
-            id == NULL || !has_lun(x->patient, id) ? NULL
+            !has_lun(x->patient, id) ? NULL
             : qm__vm_params(look->target)->reserve_disks
                 ? g_strdup_printf("quickmig move %s   # reserves them", id)
                 : g_strdup_printf("quickmig set %s reserve_disks=true", id));

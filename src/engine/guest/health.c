@@ -148,7 +148,7 @@ check_health(checkup *c)
             &c->why, "the monitor's timeout is too short for health_timeout: ");
         c->impossible = true;
     }
-    if (c->impossible) {
+    if (c->why != NULL && c->impossible) {
         qm__engine_report(e, "health", "not checked: %s", c->why->message);
         return;
     }
