@@ -21,6 +21,7 @@
 #include "virt/vm-devices.h"
 #include "virt/vm-resize.h"
 #include "storage/scsi/reservation.h"
+#include "engine/access/iscsi/reserved.h"
 #include "engine/engine-private.h"
 #include "base/url.h"
 #include "virt/vm-block.h"
@@ -167,7 +168,8 @@ qm__engine_attach(qm_engine *e, const qm_disk *storage, char **ret_target,
         return false;
     }
     qm__disks_changed(e);
-    if (e->params.reserve_disks && storage->device)
+    if (e->params.reserve_disks && storage->device &&
+        qm__is_reservable(storage->path))
         qm__engine_report(
             e, "attach",
             "disk %s is reserved from the VM's next move or start on", target);

@@ -13,6 +13,7 @@
 #include "base/refuse.h"
 #include "base/share.h"
 #include "base/spawn.h"
+#include "engine/access/iscsi/reserved.h"
 #include "engine/data/disk-state.h"
 #include "engine/state/disk-journal.h"
 #include "disk-move.h"
@@ -66,7 +67,8 @@ check_disk(qm_engine *e, const char *live, const char *target, GError **error)
             return refuse(target, "the copy would not be encrypted", error);
     if (from->read_only || from->shareable)
         return refuse(target, "it is read-only or shared", error);
-    if (e->params.reserve_disks && from->device)
+    if (e->params.reserve_disks && from->device &&
+        qm__is_reservable(from->path))
         return refuse(target, "it is a reserved device of the host", error);
     return true;
 }

@@ -269,10 +269,11 @@ attached_hand_over(qm_engine *e, int64_t deadline, GError **error)
 {
     g_autoptr(GPtrArray) held = qm__reserved_read(qm__engine_uuid(e));
     qm_vm_state state;
-    bool ok;
+    bool ok, reserves = false;
 
-    if (e->dom->devices->len == 0 ||
-        (!e->params.reserve_disks && held->len == 0))
+    QM_EACH_IN (const qm_disk, d, e->dom->devices)
+        reserves |= e->params.reserve_disks && qm__is_reservable(d->path);
+    if (e->dom->devices->len == 0 || (!reserves && held->len == 0))
         return true;
     if (!qm__vm_get_state(e->vm, deadline, &state, error))
         return false;
