@@ -299,12 +299,19 @@ qm__virt_migration_may_send(const qm_migrate_options *options, uint64_t bytes,
                     text);
 }
 
+/* The RSS omits huge pages, also a DIMM's.  QEMU allocates them all at its
+ * start, so nothing shows how many are in use. */
 uint64_t
 qm__virt_resident_memory(virDomainPtr domain)
 {
+    g_autofree char *xml = virDomainGetXMLDesc(domain, 0);
     virDomainMemoryStatStruct stats[VIR_DOMAIN_MEMORY_STAT_NR];
-    int n = virDomainMemoryStats(domain, stats, G_N_ELEMENTS(stats), 0);
+    int n;
 
+    if (xml != NULL &&
+        (strstr(xml, "<hugepages") != NULL || strstr(xml, "<pagesize") != NULL))
+        return (uint64_t) virDomainGetMaxMemory(domain) << 10;
+    n = virDomainMemoryStats(domain, stats, G_N_ELEMENTS(stats), 0);
     for (int i = 0; i < n; i++)
         if (stats[i].tag == VIR_DOMAIN_MEMORY_STAT_RSS)
             return stats[i].val << 10;

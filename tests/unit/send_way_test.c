@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A live send over SSH of a VM that SELinux confines.
+ * What rules out a live send: SELinux with SSH, and much memory with TLS.
  */
 #include "config.h"
 #include <string.h>
 #include "send/send.h"
+#include "virt/virt-migrate.h"
 #include "virt/vm.h"
 #include "unit.h"
 
@@ -53,11 +54,41 @@ selinux_rules_out_the_tunnel(void **state)
     virConnectClose(here.conn);
 }
 
+/* libvirt's test driver reports half of the memory as RSS. */
+static bool
+fits_through_tls(const char *backing)
+{
+    g_autofree char *xml = g_strdup_printf(
+        "<domain type='test'><name>big</name><memory unit='GiB'>32</memory>%s"
+        "<os><type>hvm</type></os>"
+        "<devices><memballoon model='virtio'/></devices></domain>",
+        backing);
+    virConnectPtr conn = virConnectOpen("test:///default");
+    virDomainPtr domain = virDomainCreateXML(conn, xml, 0);
+    uint64_t bytes = qm__virt_resident_memory(domain);
+
+    assert_int_not_equal(bytes, 0);
+    assert_int_equal(virDomainDestroy(domain), 0);
+    virDomainFree(domain);
+    virConnectClose(conn);
+    return qm__virt_migration_may_send(&(qm_migrate_options){.tls = true},
+                                       bytes, NULL);
+}
+
+static void
+huge_pages_count_toward_the_limit_of_tls(void **state)
+{
+    assert_true(fits_through_tls(""));
+    assert_false(
+        fits_through_tls("<memoryBacking><hugepages/></memoryBacking>"));
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(selinux_rules_out_the_tunnel),
+        cmocka_unit_test(huge_pages_count_toward_the_limit_of_tls),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
