@@ -73,7 +73,7 @@ typedef struct {
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */
-    uint64_t versions;   /* target: see qm__vm_versions() */
+    uint64_t versions;   /* target: see QM_REPORTS_LOAD */
     uint64_t rate;       /* bytes/s */
     uint64_t dirty_rate; /* bytes/s */
     uint32_t expected_pause_ms;

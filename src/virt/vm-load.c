@@ -10,10 +10,9 @@
 #include "vm-internal.h"
 #include "vm-load.h"
 
-#define POLL_EVERY  (50 * QM_MS)
-#define VERSION_MAX 50000000 /* 50.0.0; a pair stays below 2^53 */
-#define VCPUS_MAX   4096
-#define RATE_MAX    (INT64_C(1) << 30) /* MiB/s */
+#define POLL_EVERY (50 * QM_MS)
+#define VCPUS_MAX  4096
+#define RATE_MAX   (INT64_C(1) << 30) /* MiB/s */
 
 static bool
 ask(qm_vm *vm, const char *command, int64_t deadline, char **ret_reply,
@@ -137,34 +136,6 @@ qm__vm_touched_memory(qm_vm *vm)
     bytes = sum_guest_mappings(smaps);
     (void) fclose(smaps); /* only read */
     return bytes != 0 ? bytes : UINT64_MAX;
-}
-
-typedef struct {
-    unsigned long libvirt, qemu;
-} versions;
-
-static bool
-run_versions(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
-{
-    versions *v = args->data;
-
-    return virConnectGetLibVersion(conn, &v->libvirt) == 0 &&
-           virConnectGetVersion(conn, &v->qemu) == 0;
-}
-
-uint64_t
-qm__vm_versions(qm_vm *vm, bool running, int64_t deadline)
-{
-    static const qm__vm_op op = {"querying versions", run_versions, 0};
-    g_autofree char *reply = NULL;
-    versions v;
-
-    if (!qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(&v), NULL))
-        return 0;
-    if (running &&
-        ask(vm, "{\"execute\":\"query-version\"}", deadline, &reply, NULL))
-        v.qemu = qm__vm_version(reply) ?: v.qemu;
-    return (uint64_t) v.libvirt * VERSION_MAX + v.qemu;
 }
 
 static bool

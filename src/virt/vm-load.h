@@ -24,10 +24,6 @@ bool qm__vm_dirty_rate(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
  * UINT64_MAX: unknown. */
 uint64_t qm__vm_touched_memory(qm_vm *vm);
 
-/* A number for the versions of libvirt and QEMU: the installed one, or that
- * which is @running the domain.  0: unknown. */
-uint64_t qm__vm_versions(qm_vm *vm, bool running, int64_t deadline);
-
 typedef enum {
     QM_LAUNCH_NONE,  /* libvirt has not begun to start QEMU */
     QM_LAUNCH_BUSY,  /* it is doing so, or does not answer */

@@ -2,12 +2,11 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Preloaded into libvirtd, it stands for a future libvirt or QEMU.  The file
- * /run/buffered-restore has three numbers:
+ * /run/buffered-restore has two numbers:
  *
  * - the MiB of a restore's stream that are buffered before libvirt looks at it;
  *   -1: instead, a device's state is made unacceptable;
- * - which open of the FIFO that applies to;
- * - what is added to QEMU's version.
+ * - which open of the FIFO that applies to.
  */
 #include "config.h"
 #include <dlfcn.h>
@@ -28,7 +27,7 @@ typedef struct {
 } relay;
 
 typedef struct {
-    int size, open, newer;
+    int size, open;
 } settings;
 
 static settings
@@ -39,7 +38,7 @@ read_settings(void)
 
     if (file == NULL)
         return s;
-    if (fscanf(file, "%d %d %d", &s.size, &s.open, &s.newer) != 3)
+    if (fscanf(file, "%d %d", &s.size, &s.open) != 2)
         abort();
     fclose(file);
     return s;
@@ -95,19 +94,6 @@ buffer_for(const char *path)
     opens = strcmp(last, path) == 0 ? opens + 1 : 1;
     snprintf(last, sizeof last, "%s", path);
     return s.open == opens ? s.size : 0;
-}
-
-int virConnectGetVersion(void *connection, unsigned long *ret);
-
-int
-virConnectGetVersion(void *connection, unsigned long *ret)
-{
-    __typeof__(virConnectGetVersion) *next =
-        dlsym(RTLD_NEXT, "virConnectGetVersion");
-    int result = next(connection, ret);
-
-    *ret += (unsigned long) read_settings().newer;
-    return result;
 }
 
 /* libvirt's own, through which the QEMU driver opens a saved state. */

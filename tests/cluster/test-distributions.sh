@@ -70,7 +70,7 @@ keeps_memory() { # VM NODE
     if on "$2" quickmig move "$1" "$2" >"$out" 2>&1; then
         vm_wait_node "$1" "$2"
     else
-        grep 'versions of libvirt or QEMU differ.*load of migration failed' "$out" ||
+        grep 'aborted the migration.*load of migration failed' "$out" ||
             die "no reason: $(<"$out")"
     fi
     cluster_idle

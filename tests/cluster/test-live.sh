@@ -72,7 +72,7 @@ there_and_back() {
         die "the target did not follow: $(count 'receive: resume') of $MOVES"
 }
 
-# Once the guest is paused, migrate_from stands in for the worker.
+# After the commit, migrate_from stands in for the worker.
 worker_killed() { # PHASE LOG-LINE
     local to seen
     to=$(other_of vm1)
@@ -251,7 +251,7 @@ vm_start vm1
 [[ $(vm_node vm1) != n3 ]] || vm_move vm1 n1
 there_and_back
 with_all not_ready 'target: .* is ready' -KILL -f 'quickmigd --receive'
-worker_killed "the guest is paused" 'live: the copy converged'
+worker_killed "the source has committed" 'record: SAVING -> SAVED'
 with_all worker_killed "it takes over" 'record: SAVED -> RESTORING'
 with_all late_offer
 with_all not_ready '' -STOP -x quickmigd

@@ -33,11 +33,11 @@ is_healthy() { # NODE
 }
 
 # The destination's libvirt reads so many MiB before it starts QEMU.  "refuse": QEMU
-# fails at a device's state.  NEWER is added to QEMU's version.
-buffer() { # NODE MIB|refuse [NEWER]
+# fails at a device's state.
+buffer() { # NODE MIB|refuse
     local which=2 # libvirt opens the FIFO twice since 11.2
     printf '%s\n' 11.2 "$(on "$1" virsh --version)" | sort -CV || which=1
-    on "$1" sh -c "echo ${2/refuse/-1} $which ${3:-0} >/run/buffered-restore"
+    on "$1" sh -c "echo ${2/refuse/-1} $which >/run/buffered-restore"
     lab libvirtd "$1" stop
     on "$1" env "LD_PRELOAD=$QM_BUILD/tests/cluster/.libs/buffered-restore.so" \
         libvirtd -d -p /run/libvirtd.pid
@@ -118,22 +118,21 @@ no_overlap() {
     buffer "$TO" 0
 }
 
-other_version() {
+refused_state() {
     local saves
-    say "another QEMU refuses the end of the state"
+    say "the same version of QEMU refuses the end of the state"
     choose
     saves=$(log_count "$FROM" 'vm1.*RUNNING -> SAVING')
-    buffer "$TO" refuse 10
+    buffer "$TO" refuse
     is_refused move || die "it has moved"
-    has "versions of libvirt or QEMU differ.*load of migration failed"
+    has "$TO aborted the migration.*load of migration failed"
     cluster_idle
     [[ $(vm_node vm1) == "$FROM" ]] || die "vm1 has left $FROM"
     vm_same_boot vm1
     [[ $(log_count "$FROM" 'vm1.*RUNNING -> SAVING') == $((saves + 1)) ]] || die "it was tried again"
-    say "another QEMU takes it"
-    buffer "$TO" 0 10
-    arrives
+    say "it accepts the state"
     buffer "$TO" 0
+    arrives
 }
 
 refused_standby() {
@@ -142,7 +141,7 @@ refused_standby() {
     ask_cluster crm_resource -r vm1 -p stop_action -v save
     on "$FROM" crm_resource --clear -r vm1
     cluster_idle
-    buffer "$TO" refuse 10
+    buffer "$TO" refuse
     on "$FROM" crm_attribute --node "$FROM" --name standby --update on
     vm_wait_node vm1 "$TO" 120
     vm_other_boot vm1
@@ -192,7 +191,7 @@ node_daemons_up
 vm_create vm1 lun mode=live stop_action=poweroff -- --live-safe
 vm_start vm1
 vm_remember vm1
-[[ $# -gt 0 ]] || read -ra steps <<<"no_overlap other_version exact_patches $(with_all echo larger_buffer slow_start unattended refused_standby)"
+[[ $# -gt 0 ]] || read -ra steps <<<"no_overlap refused_state exact_patches $(with_all echo larger_buffer slow_start unattended refused_standby)"
 for step in "$@" "${steps[@]}"; do
     "$step"
 done

@@ -630,6 +630,20 @@ last:
     :: else
     fi;
 commit:
+    /* LAST is written while the destination loads.  Its report may be lost, and
+     * its QEMU may be gone by now. */
+    if
+    :: follows && cmd[me] == TO ->
+        atomic {
+            if
+            :: accepted == rec_image || !STEP(AWAIT_LOAD) ->
+                assert(refused != rec_image); /* A refusal costs nothing. */
+                handed = rec_image
+            :: goto save_failed
+            fi
+        }
+    :: else
+    fi;
     transition(EV_COMMIT, R_OWN, 0);
     if
     :: got == YES && STEP(LAST_AT_COMMIT) -> goto leave
@@ -779,7 +793,16 @@ end_wait:
     /* Follows the image; gives up at any time. */
     atomic {
         if
-        :: ABOUT -> dom[me] = LOADED; loaded[me] = image
+        :: ABOUT ->
+            dom[me] = LOADED;
+            loaded[me] = image;
+            accepted = (follows -> image : 0)
+        :: ABOUT && follows && bads > 0 && accepted != image ->
+            printf("n%d        QEMU refuses the end of the state\n", me);
+            bads--;
+            assert(handed != image); /* A refusal costs nothing. */
+            refused = image;
+            goto drop
         :: goto drop
         fi
     }

@@ -43,6 +43,7 @@ init {
             without = model_option("without", 0);
             also = model_option("also", 0);
             asks = model_option("asks", 0);
+            follows = model_option("follows", 0);
             ending = model_option("ending", 0);
             now.actions = model_option("actions", 0);
             now.crashes = model_option("crashes", 0);

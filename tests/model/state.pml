@@ -18,6 +18,7 @@ hidden byte lio;     /* 1: registrations outlive the login, as LIO has them */
 hidden byte without; /* the safety step that is left out; 0: none */
 hidden byte also;    /* another one */
 hidden byte asks;    /* bits 1 << action of what is asked for; 0: of all */
+hidden byte follows; /* 1: every destination of a migration has quickmigd */
 hidden byte ending;  /* 1: check that all can be started at the end */
 #define STEP(name) (without != name && also != name)
 
@@ -89,6 +90,7 @@ byte fenced[NODES]; /* 2: reported since the record's last write; 1: before */
 byte released[NODES]; /* attribute: the generation that it let go */
 byte dom[NODES];
 byte loaded[NODES]; /* image id of what is LOADED, or was */
+byte accepted;      /* with follows: the image that a worker reported as loaded */
 
 /* In /run: a reboot takes them away. */
 bit marker[NODES]; /* an action is under way, or was cut off */
@@ -138,6 +140,8 @@ byte fresh[NODES]; /* 1: nobody else wrote since this domain's CPUs stopped;
                       2: they never ran, it knows nothing of its disks */
 bit im_fresh;      /* the same for the image */
 byte im_failures;  /* of restores that were the image's fault */
+byte handed;       /* with follows: the image that migrate_to has committed */
+byte refused;      /* with follows: the image that a worker's QEMU refused */
 bit committed;     /* SAVED was written; nobody runs from it yet */
 bit no_memory;     /* a fault, or an ordered power-off, took the memory */
 byte taken[LUNS];  /* who was last to complete acquire */

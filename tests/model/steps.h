@@ -34,6 +34,7 @@
 #define LAST_AT_COMMIT   41
 #define FLUSH            42
 #define KEEP_MEMORY      43
+#define AWAIT_LOAD       44
 
 /* Actions on a node. */
 #define GATES_HOLD     60

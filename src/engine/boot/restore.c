@@ -285,6 +285,8 @@ await_domain(qm_engine *e, qm_load *load, GError **error)
     struct pollfd p = {.fd = qm__vm_job_fd(load->job), .events = POLLIN};
     qm_vm_state state;
 
+    if (poll(&p, 1, 0) > 0)
+        return qm__engine_await_loaded(e, load, error);
     do {
         if (!qm__engine_state(e, &state, error))
             return false;
@@ -401,9 +403,9 @@ qm__engine_paused_since(qm_engine *e, const qm_record *committed)
            clock_offset(e, committed->owner.id);
 }
 
-/* The record says that it is being restored here before QEMU has taken the
- * last bytes: vault and disks are taken meanwhile.  Nothing is written to a
- * disk, so that the image still counts when the load fails. */
+/* Except in a worker, the record says that it is being restored here before
+ * QEMU has taken the last bytes: vault and disks are taken meanwhile.  Nothing
+ * is written to a disk, so that the image still counts when the load fails. */
 bool
 qm__engine_take_over(qm_engine *e, qm_load *load, GError **error)
 {

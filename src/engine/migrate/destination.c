@@ -22,7 +22,6 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/access/file/nfs-unblock.h"
 #include "engine/firmware/firmware.h"
-#include "virt/vm-load.h"
 #include "hints/pace.h"
 #include "image/stream.h"
 #include "engine/job-record.h"
@@ -158,7 +157,8 @@ check_starting(const receiver *r, GError **error)
                     "libvirt has stopped reading the saved state");
 }
 
-/* A source with other versions commits only what QEMU here has accepted. */
+/* The source commits only what QEMU here has accepted.  libvirt may hold the
+ * last bytes back until the stream ends, so that does not wait for LAST. */
 static bool
 load_before_commit(receiver *r, GError **error)
 {
@@ -338,32 +338,43 @@ qm__receive_await_unlock(qm_engine *e, qm_right_fn right)
            qm__engine_acquire(e, right, qm__deadline_in(UNLOCK_AT_MOST), NULL);
 }
 
-/* See secure_files() in save.c.  A source that has to exit first waits for this
- * QEMU to open the files.  If the source has died, the restore that follows its
- * cleanup gives them to QEMU again. */
+/* After LAST.  The source still has the guest, and waits for this report. */
+static bool
+await_accepted(receiver *r, GError **error)
+{
+    qm_hints *h = r->e->migration.hints;
+    struct pollfd p[] = {{.fd = qm__vm_job_fd(r->load->job), .events = POLLIN},
+                         {.fd = qm__hints_fd(h), .events = POLLIN}};
+
+    if (qm__hints_job(h)->phase == QM_PHASE_LOADED)
+        return true;
+    while (!qm__passed(r->e->t.work) &&
+           (poll(p, 2, LOOK_EVERY / QM_MS) <= 0 || p[0].revents == 0))
+        if (!keep_going(r, error))
+            return false;
+    if (!qm__engine_await_loaded(r->e, r->load, error))
+        return false;
+    qm__hints_phase(h, QM_PHASE_LOADED, NULL);
+    return true;
+}
+
+/* See secure_files() in save.c.  If the source has died, the restore that
+ * follows its cleanup gives the files to QEMU again. */
 static bool
 await_files(receiver *r, GError **error)
 {
-    qm_engine *e = r->e;
-    struct pollfd p[] = {
-        {.fd = qm__hints_fd(e->migration.hints), .events = POLLIN},
-        {.fd = qm__vm_job_fd(r->load->job), .events = POLLIN}};
-    int64_t until = e->t.work, age;
+    qm_hints *h = r->e->migration.hints;
+    struct pollfd p = {.fd = qm__hints_fd(h), .events = POLLIN};
+    int64_t until = MIN(qm__deadline_in(COMMIT_AT_MOST), r->e->t.work), age;
 
     while (keep_going(r, error)) {
-        const qm_job *source = qm__hints_other(e->migration.hints, &age);
+        const qm_job *source = qm__hints_other(h, &age);
 
         if (source != NULL && !source->resets)
             return true;
         if (qm__passed(until))
             return refuse(r, "the source's QEMU has not exited", error);
-        if (poll(p, 2, LOOK_EVERY / QM_MS) <= 0 || p[1].revents == 0)
-            continue;
-        if (!qm__engine_await_loaded(e, r->load, error))
-            return false;
-        qm__hints_phase(e->migration.hints, QM_PHASE_LOADED, NULL);
-        until = MIN(qm__deadline_in(COMMIT_AT_MOST), until);
-        p[1].fd = -1;
+        (void) poll(&p, 1, LOOK_EVERY / QM_MS);
     }
     return false;
 }
@@ -378,9 +389,9 @@ follow(receiver *r, qm_load *load, GError **error)
         return false;
     qm__hints_phase(r->e->migration.hints, QM_PHASE_COPY, NULL);
     if (!qm__engine_load(r->e, &following, load, error) ||
+        !await_accepted(r, error) ||
         (r->offer->job.resets && !await_files(r, error)))
         return false;
-    qm__hints_soon(r->e->migration.hints, QM_PHASE_LOADED);
     QM_CRASH_POINT("followed");
     if (!qm__receive_await_unlock(r->e, right_to_receive) &&
         !await_record(r, QM_STATE_SAVED, COMMIT_EVERY, COMMIT_AT_MOST, error))
@@ -465,8 +476,7 @@ load_image(receiver *r, qm_load *load, GError **error)
 {
     bool ok;
 
-    qm__hints_job(r->e->migration.hints)->versions =
-        qm__vm_versions(r->e->vm, false, qm__engine_call(r->e, r->e->t.end));
+    qm__hints_job(r->e->migration.hints)->versions = QM_REPORTS_LOAD;
     qm__job_enter(r->e, QM_JOB_RECEIVE_LOAD);
     ok = qm__receive_prepare(r->e, r->offer, error) && follow(r, load, error);
     if (ok)

@@ -24,8 +24,7 @@
 #include "engine/job-record.h"
 #include "engine/access/vault/image-readers.h"
 
-#define TARGET_FIRST QM_S        /* how long a target that is taking over has */
-#define LOAD_AT_MOST (10 * QM_S) /* for its QEMU to read the last bytes */
+#define TARGET_FIRST QM_S /* how long a target that is taking over has */
 #define AGAIN_AFTER  (500 * QM_MS) /* a save that failed */
 #define TRIES_MAX    2             /* more, after errors that may not pass */
 
@@ -248,30 +247,14 @@ let_target_go_first(qm_engine *e)
     }
 }
 
-/* leave() reports a failure. */
-static bool
-exit_first(qm_engine *e)
-{
-    int64_t until = MIN(qm__deadline_in(LOAD_AT_MOST), qm__engine_half(e)), age;
-    struct pollfd p = {.fd = qm__hints_fd(e->migration.hints),
-                       .events = POLLIN};
-
-    while (!qm__passed(until)) {
-        (void) qm__hints_check(e->migration.hints,
-                               NULL); /* too late to cancel */
-        if (qm__transport_follower(e, &age) == NULL)
-            break;
-        (void) poll(&p, 1, qm__remaining_ms(until));
-    }
-    return qm__engine_clear(e, e->t.end, NULL);
-}
-
 /* When a QEMU that quickmig did not start exits, libvirt gives its files to
- * root.  The destination waits until that cannot happen, or has been undone. */
+ * root.  The destination waits until that cannot happen, or has been undone.
+ * leave() reports a QEMU that does not end. */
 static void
 secure_files(qm_engine *e)
 {
-    if (!qm__shield_raise(qm__engine_uuid(e), e->reset_files) && !exit_first(e))
+    if (!qm__shield_raise(qm__engine_uuid(e), e->reset_files) &&
+        !qm__engine_clear(e, e->t.end, NULL))
         return;
     qm__hints_job(e->migration.hints)->resets = 0;
     qm__hints_tell(e->migration.hints);

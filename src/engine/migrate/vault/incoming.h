@@ -9,6 +9,10 @@
 #include "virt/vm.h"
 
 /* Zeroed. */
+/* qm_job.versions of a destination.  Release 0.5.0 has its versions of libvirt
+ * and QEMU there, and as a source waits for the load only if they differ. */
+#define QM_REPORTS_LOAD 1
+
 typedef struct {
     int64_t read_at; /* when libvirt had read the head; 0: not yet */
     int64_t next_poll;

@@ -23,10 +23,12 @@
 #include "engine/definition/hotplug/disk-move.h"
 #include "virt/vm-load.h"
 #include "image/stream-head.h"
+#include "incoming.h"
 #include "save-start.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/migrate/transport.h"
 #include "engine/job-record.h"
+#include "engine/give-way.h"
 
 #define BREAK_MS     1000 /* until QEMU notices a broken stream */
 #define ASKED_MS     10
@@ -264,46 +266,61 @@ check_same_head(const qm_save *s, const GByteArray *first, GError **error)
                     "the domain changed while the destination was starting");
 }
 
-/* QEMU may refuse a device's state, which comes last.  After the commit that
- * would cost the guest its memory.  Waiting prolongs the downtime, so it is
- * done only between different versions. */
+void
+qm__save_announce_end(qm_save *s)
+{
+    int64_t age;
+
+    if (qm__transport_follower(s->e, &age) == NULL)
+        return;
+    qm__hints_job(s->e->migration.hints)->bytes = qm__image_written(s->writer);
+    qm__hints_phase(s->e->migration.hints, QM_PHASE_LOADED, NULL);
+}
+
+bool
+qm__save_may_overlap_load(const qm_save *s)
+{
+    int64_t age;
+    const qm_job *target = qm__transport_follower(s->e, &age);
+
+    return target == NULL || target->versions == QM_REPORTS_LOAD;
+}
+
+/* QEMU may refuse a device's state, which comes last, even from the same
+ * version: features also depend on the host's kernel and CPU.  After the commit
+ * that would cost the guest its memory. */
 bool
 qm__save_await_load(qm_save *s, GError **error)
 {
     qm_engine *e = s->e;
-    int64_t until = MIN(qm__deadline_in(LOAD_AT_MOST), s->deadline), age;
+    int64_t until = qm__deadline_in(LOAD_AT_MOST), age;
+    uint64_t loaded = 0;
 
-    if (!s->foreign)
+    if (e->migration.hints == NULL)
         return true;
-    qm__hints_job(e->migration.hints)->bytes = qm__image_written(s->writer);
-    qm__hints_phase(e->migration.hints, QM_PHASE_LOADED, NULL);
     while (qm__hints_check(e->migration.hints, error)) {
+        const qm_job *target = qm__transport_follower(e, &age);
         struct pollfd p = {.fd = qm__hints_fd(e->migration.hints),
                            .events = POLLIN};
 
-        if (qm__transport_follower(e, &age) == NULL)
+        if (target == NULL)
             return true;
-        if (qm__passed(until))
+        /* It may be far behind a paused copy, or still be starting QEMU. */
+        if (target->bytes != loaded ||
+            (target->qemu != QM_QEMU_LOADING && !qm__passed(s->start_by)))
+            until = qm__deadline_in(LOAD_AT_MOST);
+        loaded = target->bytes;
+        if (age > LOAD_AT_MOST || qm__passed(MIN(until, s->deadline)))
             return qm__transport_not_ready(e, "it has not loaded the state",
                                            error);
+        if (poll(&p, 1, POLL_MS) > 0)
+            continue;
+        if (!qm__job_may_continue(e, error))
+            return false;
         if (e->migration.precopy)
             qm__job_busy(qm__engine_uuid(e), 2 * LOAD_AT_MOST);
-        (void) poll(&p, 1, POLL_MS);
     }
-    g_prefix_error(error,
-                   "the nodes' versions of libvirt or QEMU differ, and ");
     return false;
-}
-
-static bool
-is_destination_foreign(qm_engine *e)
-{
-    int64_t age;
-    const qm_job *target = qm__transport_follower(e, &age);
-    uint64_t theirs = target != NULL ? target->versions : 0;
-
-    return theirs != 0 &&
-           theirs != qm__vm_versions(e->vm, true, qm__engine_call(e, e->t.end));
 }
 
 bool
@@ -314,7 +331,6 @@ qm__save_start(qm_save *s, GError **error)
     g_autoptr(GByteArray) head = NULL;
 
     s->touched = UINT64_MAX;
-    s->foreign = is_destination_foreign(e);
     /* The last quarter is for the copy. */
     s->start_by = s->deadline - qm__remaining(s->deadline) / 4;
     if (destination_stage(e) != QM_QEMU_STARTING ||

@@ -19,7 +19,6 @@ typedef struct {
     qm_vm_job *job;   /* NULL: libvirt is not saving */
     GByteArray *head; /* read from fifo, and still to be written */
     bool primed;      /* the destination's QEMU is waiting for the memory */
-    bool foreign;     /* it has another libvirt or QEMU */
     bool second;      /* the head came from an earlier save */
     int64_t start_by; /* for the destination's QEMU */
     uint64_t touched; /* bytes of memory in use; UINT64_MAX: unknown */
@@ -33,8 +32,13 @@ bool qm__save_may_await_qemu(const qm_save *s, GError **error);
 /* Notes that it has started.  If it has not, at its @last chance: warns, or
  * fails with CANCELLED if on_downtime_exceeded says so. */
 bool qm__save_check_overlap(qm_save *s, bool last, GError **error);
-/* Once the whole stream is written, and before the commit: fails if a
- * destination with other versions cannot load it. */
+/* The whole stream is written: the destination may pass its end to QEMU. */
+void qm__save_announce_end(qm_save *s);
+/* May LAST be written while the destination loads?  Once release 0.5.0 has read
+ * it, it reports the state as loaded without asking QEMU. */
+bool qm__save_may_overlap_load(const qm_save *s);
+/* Before the commit: waits until the QEMU of a destination that follows the
+ * image has accepted all of it. */
 bool qm__save_await_load(qm_save *s, GError **error);
 /* Is the guest's memory so small that its copy cannot be held halfway? */
 bool qm__save_is_small(const qm_save *s);

@@ -425,25 +425,6 @@ stream_out(watch *w, GError **error)
                                 error);
 }
 
-/* The stream has ended, so the guest is paused.  What it wrote must be durable
- * before an image says "go on from here"; the last chunk only after libvirt's
- * success. */
-static bool
-finish_image(qm_save *s, GError **error)
-{
-    qm_engine *e = s->e;
-
-    if (!qm__disks_drain(e, MIN(s->deadline, qm__engine_storage(e)), error) ||
-        !qm__vm_job_wait(s->job, s->deadline, error))
-        return false;
-    QM_CRASH_POINT("save-returned");
-    if (!qm__save_await_load(s, error) || !qm__firmware_save(e, error) ||
-        !qm__image_write_last(s->writer, s->deadline, error))
-        return false;
-    QM_CRASH_POINT("image-whole");
-    return true;
-}
-
 /* QEMU paused the guest by itself, a little before its stream @ended. */
 static void
 note_pause(qm_engine *e, int64_t ended)
@@ -462,6 +443,29 @@ note_pause(qm_engine *e, int64_t ended)
                       "the copy converged: the guest was paused %s%" PRIi64
                       " ms before its end",
                       known ? "" : "at least ", (ended - e->paused_at) / QM_MS);
+}
+
+/* The stream has @ended, so the guest is paused.  What it wrote must be durable
+ * before an image says "go on from here"; the last chunk only after libvirt's
+ * success.  All of that happens while the destination's QEMU loads the rest, so
+ * that only the commit is left once it has. */
+static bool
+finish_image(qm_save *s, int64_t ended, GError **error)
+{
+    qm_engine *e = s->e;
+
+    qm__save_announce_end(s);
+    if (!qm__disks_drain(e, MIN(s->deadline, qm__engine_storage(e)), error) ||
+        !qm__vm_job_wait(s->job, s->deadline, error))
+        return false;
+    QM_CRASH_POINT("save-returned");
+    if ((!qm__save_may_overlap_load(s) && !qm__save_await_load(s, error)) ||
+        !qm__firmware_save(e, error) ||
+        !qm__image_write_last(s->writer, s->deadline, error))
+        return false;
+    QM_CRASH_POINT("image-whole");
+    note_pause(e, ended);
+    return qm__save_await_load(s, error);
 }
 
 /* The memory was copied to its end before the pre-copy could be held: the
@@ -500,10 +504,7 @@ run_stream(qm_engine *e, watch *w, GError **error)
         qm__live_ended(e->save.live);
     if (e->migration.precopy)
         qm__job_busy(qm__engine_uuid(e), END_AT_MOST);
-    if (!await_asking(w, error) || !finish_image(w->save, error))
-        return false;
-    note_pause(e, ended);
-    return true;
+    return await_asking(w, error) && finish_image(w->save, ended, error);
 }
 
 /* Of a copy that goes over the memory once; a live one has been refused where
