@@ -19,6 +19,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/timeouts.h"
 #include "gate.h"
 
 #define SENSE_ILLEGAL_REQUEST 5
@@ -27,6 +28,8 @@
  * its buffers were not in the processor's cache any more. */
 #define FLUSH_AT  (16u * 1024 * 1024)
 #define COUNTS_AS 4096u /* what has no data */
+
+#define FLUSH_AGAIN QM_S /* after a repair that has not helped */
 
 void
 unflushed_init(unflushed *u)
@@ -127,10 +130,17 @@ own_flush_ended(void *opaque, const qm_scsi_status *status)
         /* again after that */
     } else if (!u->failed && unflushed_can_repair(g, status)) {
         u->failed = g->lost = true;
+    } else if (!u->dropped && status->key != SENSE_ILLEGAL_REQUEST) {
+        /* QEMU repeats a flush that fails, so no error could tell the guest of
+         * a loss.  It waits instead, once the pool is full. */
+        (void) unflushed_flush_failed(g, status);
+        u->failed = false;
+        g->held_at = qm__now();
+        u->next_flush = g->held_at + FLUSH_AGAIN;
     } else {
         lose(g, status);
         u->dropped = true;
-        unflushed_flushed(g, u->covers); /* not kept for ever */
+        unflushed_flushed(g, u->covers); /* they cannot repair this */
     }
 }
 
@@ -261,7 +271,7 @@ unflushed_tend(gate *g)
         qm__lun_loss(g->lun).result != QM_SCSI_GOOD)
         u->hopeless = u->dropped = true;
     if (u->bytes >= FLUSH_AT && !u->flushing && !u->repeating &&
-        !is_interrupted(g)) {
+        !is_interrupted(g) && qm__now() >= u->next_flush) {
         u->covers = u->number;
         u->flushing = qm__lun_submit(g->lun, QM_LUN_FLUSH, 0, NULL, 0, false,
                                      own_flush_ended, g);

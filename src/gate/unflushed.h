@@ -27,6 +27,7 @@ typedef struct {
     bool flushing;         /* a flush of our own is under way … */
     uint64_t covers;       /* … which ends these */
     bool failed;           /* it has failed, and all was written again */
+    int64_t next_flush;    /* not before, µs */
     bool hopeless; /* some is lost for good: the next flush has to fail */
     bool dropped;  /* … and is not kept any more */
     /* After a reconnect: */

@@ -207,8 +207,8 @@ a_failed_flush_is_repaired_once(void **state)
     finish(&f);
 }
 
-/* A guest that never flushes: the gate does, and tells what it could not
- * repair. */
+/* A guest that never flushes: the gate does, and keeps the data for as long as
+ * that fails. */
 static void
 much_is_flushed(void **state)
 {
@@ -232,12 +232,20 @@ much_is_flushed(void **state)
         expect_write(i, 0);
     assert_true(unflushed_tend(f.g));
     end(take(), QM_SCSI_ERROR, 3, 0x0C02);
-    assert_int_equal(f.g->unflushed.bytes, 0);
-    assert_int_equal(loss.ascq, 0x0C02);
-    write_block(&f, 33, 0);
+    assert_int_equal(f.g->unflushed.bytes, 16 * LARGE);
+    assert_false(unflushed_tend(f.g));
+    assert_int_equal(commands->len, 0);
     ask(&f, NBD_CMD_FLUSH, 34, 0, 0, false);
     end(take(), loss.result, loss.key, loss.ascq); /* as the LUN does */
-    expect_reply(&f, 34, NBD_EIO, 0);
+    loss = (qm_scsi_status){.result = QM_SCSI_GOOD};
+    taken_again(&f);
+    for (int i = 1; i <= 16; i++)
+        expect_write(i, 0);
+    assert_true(unflushed_tend(f.g));
+    queue_pump(f.g);
+    end(take(), QM_SCSI_GOOD, 0, 0);
+    expect_reply(&f, 34, NBD_OK, 0);
+    assert_int_equal(f.g->unflushed.bytes, 0);
     finish(&f);
 }
 
