@@ -29,6 +29,12 @@ substitute_dirs = \
 if WITH_SYSTEMD
 orderdir = $(systemdsystemunitdir)/resource-agents-deps.target.d
 dist_order_DATA = contrib/resource-agents-deps.target.d/quickmig.conf
+stoptimedir = $(systemdsystemunitdir)/pacemaker.service.d
+dist_stoptime_DATA = contrib/pacemaker.service.d/quickmig.conf
+rebootdir = $(systemdsystemunitdir)/reboot.target.d
+dist_reboot_DATA = contrib/reboot.target.d/quickmig.conf
+poweroffdir = $(systemdsystemunitdir)/poweroff.target.d
+poweroff_DATA = $(dist_reboot_DATA)
 backupunitdir = $(systemdsystemunitdir)
 backupunit_DATA = contrib/quickmig-backup.service
 dist_backupunit_DATA = contrib/quickmig-backup.timer

@@ -164,8 +164,8 @@ fi
 %{_unitdir}/quickmigd.service
 %{_unitdir}/quickmig-backup.service
 %{_unitdir}/quickmig-backup.timer
-%dir %{_unitdir}/resource-agents-deps.target.d
-%{_unitdir}/resource-agents-deps.target.d/quickmig.conf
+%dir %{_unitdir}/*.d
+%{_unitdir}/*.d/quickmig.conf
 %{_sysusersdir}/quickmig.conf
 %{_tmpfilesdir}/quickmig.conf
 %{_datadir}/bash-completion/completions/quickmig

@@ -159,6 +159,18 @@ for libvirt in libvirtd virtqemud; do
         comes_before saved "-$needed"
     done
 done
+step "no timeout of systemd's ends a shutdown before Pacemaker's own"
+cp -r $UNITS/{reboot,poweroff}.target "$QM_DEST$(pkg-config \
+    --variable=systemdsystemunitdir systemd)"/{pacemaker.service,reboot.target,poweroff.target}.d \
+    "$dir/units/"
+boot
+[[ $(inside systemctl show --value -p TimeoutStopUSec pacemaker.service) == infinity ]] ||
+    fail "Pacemaker's stop has a timeout"
+for target in reboot poweroff; do
+    [[ $(inside systemctl show --value -p JobTimeoutUSec $target.target) == infinity ]] ||
+        fail "$target.target has a timeout"
+done
+end_boot
 step "a host without the drop-in"
 story libvirtd
 grep -qx lost "$dir/story" || fail "the VM lives: this test sees nothing"
