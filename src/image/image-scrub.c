@@ -58,6 +58,15 @@ find_exposed(qm_vault *vault, uint64_t *ret, GError **error)
 }
 
 bool
+qm__image_is_exposed(qm_vault *vault)
+{
+    uint64_t left;
+
+    return qm__vault_keeps_images(vault) && find_exposed(vault, &left, NULL) &&
+           left > 0;
+}
+
+bool
 qm__image_scrub(qm_vault *vault, qm_erase_pace pace, void *opaque,
                 uint64_t *ret_exposed, GError **error)
 {

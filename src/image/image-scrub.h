@@ -8,6 +8,8 @@
  */
 #include "vault/vault-erase.h"
 
+/* Is there anything to erase?  False also if that cannot be read. */
+bool qm__image_is_exposed(qm_vault *vault);
 /* The vault is acquired, and its record names no image that exists.  Destroys
  * the last one.  @ret_exposed is for qm__image_writer_exposed(), and is also
  * set after a failure. */

@@ -72,16 +72,11 @@ save_in_the_clear() {
 }
 
 earlier_release() {
-    say "--- a shorter image follows one in the clear"
+    say "--- an image in the clear is erased once its guest runs"
     save_in_the_clear
     vm_start vm1
+    lab_wait_until 90 is_false memory_is_readable || die "no monitor has erased it"
     vm_same_boot vm1
-    on n1 crm_resource -r vm1 -p compress -v zstd
-    cluster_idle
-    move "$(other_node)"
-    expect_secret "behind an encrypted image"
-    on n1 crm_resource -r vm1 -p compress -v none
-    cluster_idle
     say "--- such an image is discarded"
     save_in_the_clear
     on n1 quickmig discard vm1 --yes || die "discard"

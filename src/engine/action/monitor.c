@@ -14,6 +14,7 @@
 #include "engine/definition/copy-edits.h"
 #include "engine/guest/health.h"
 #include "engine/definition/disk-sources.h"
+#include "engine/access/vault/image-readers.h"
 #include "engine/job-record.h"
 #include "engine/firmware/firmware.h"
 #include "virt/remote-disks.h"
@@ -245,6 +246,8 @@ look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
             if (!paused_itself(e, row))
                 check_pause(e, row);
             qm__firmware_watch(e);
+            if (!probe)
+                qm__readers_scrub_stale(e);
             if (e->record.state == QM_STATE_RUNNING && !e->record.suspended)
                 qm__engine_seen(e);
         }

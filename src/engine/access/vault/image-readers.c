@@ -19,6 +19,7 @@
 #include "image/image-scrub.h"
 
 #define READ_AT_MOST (5 * QM_S) /* there is a copy on this node */
+#define SCRUB_STEP   (2 * QM_S) /* of one monitor */
 
 static const char *
 self(const qm_engine *e)
@@ -167,6 +168,31 @@ qm__readers_scrub(qm_engine *e, uint64_t (*rate)(qm_engine *), int64_t deadline)
                           *exposed);
     else if (s.until != 0)
         qm__engine_report(e, "erase", "older images are erased");
+}
+
+static int64_t
+pace_in_monitor(void *opaque, uint64_t left)
+{
+    const scrub *s = opaque;
+
+    return qm__passed(s->until) ? 0 : qm__engine_call(s->e, s->deadline);
+}
+
+void
+qm__readers_scrub_stale(qm_engine *e)
+{
+    scrub s = {.e = e, .deadline = qm__engine_half(e)};
+    g_autoptr(GError) why = NULL;
+    uint64_t exposed;
+
+    if (e->record.state != QM_STATE_RUNNING || !qm__image_is_exposed(e->vault))
+        return;
+    s.until = MIN(qm__deadline_in(SCRUB_STEP), s.deadline);
+    if (!qm__engine_acquire(e, qm__right_own, s.deadline, &why) ||
+        (e->record.state == QM_STATE_RUNNING &&
+         !qm__image_scrub(e->vault, pace_in_monitor, &s, &exposed, &why)))
+        qm__engine_report(e, "erase", "a later monitor tries again: %s",
+                          why->message);
 }
 
 bool

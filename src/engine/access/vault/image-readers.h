@@ -20,6 +20,9 @@ bool qm__readers_check_self(qm_engine *e, GError **error);
  * qm__engine_rate(), which is called only if there is something to erase. */
 void qm__readers_scrub(qm_engine *e, uint64_t (*rate)(qm_engine *),
                        int64_t deadline);
+/* In a monitor, with the VM's lock: the same for a guest that runs, a part at a
+ * time. */
+void qm__readers_scrub_stale(qm_engine *e);
 /* A writer for the record's image, with its codec and encryption. */
 bool qm__readers_new_writer(qm_engine *e, qm_store *store,
                             qm_image_writer **ret, GError **error);
