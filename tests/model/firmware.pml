@@ -26,7 +26,6 @@ c_decl {
 hidden byte nodes;   /* 2 or 3 */
 hidden byte shared;  /* 1: they see the same files */
 hidden byte labels;  /* 1: their file systems keep labels */
-hidden byte first;   /* a node with the first release, which knows no copies */
 hidden byte plain;   /* 1: a disk without a gate: RUNNING before it resumes */
 hidden byte outs;    /* 1: libvirt may have it in between, by itself */
 hidden byte without; /* the step that is left out; 0: none */
@@ -57,8 +56,6 @@ bit doubt;
  * nobody stores that. */
 byte kept, home;
 bit behind;
-
-#define NEW (me != first)
 
 #define BOOTS    1
 #define WRITES   2
@@ -102,7 +99,7 @@ inline set_label()
 inline store()
 {
     if
-    :: NEW && file[at] != 0 ->
+    :: file[at] != 0 ->
         sync();
         copy = file[at];
         copy_gen = rec_gen;
@@ -163,8 +160,7 @@ inline fetch()
     say(FETCHES);
     assert(doubt || file[at] >= kept);
     assert(doubt || !behind || home == at);
-    /* Beside the first release that may have to be guessed; ".old" is kept. */
-    assert(home != at || file[at] >= before || (doubt && first != 0));
+    assert(home != at || file[at] >= before);
     before = 0;
     source = 0;
     doubt = 0
@@ -187,7 +183,6 @@ active proctype World()
             nodes = model_option("nodes", 2);
             shared = model_option("shared", 0);
             labels = model_option("labels", 1);
-            first = model_option("first", 0);
             plain = model_option("plain", 0);
             outs = model_option("outs", 0);
             without = model_option("without", 0);
@@ -207,7 +202,6 @@ again:
             act(runs);
             file[at] = 10 - writes;
             home = at;
-            behind = behind || !NEW;
             say(WRITES);
             goto again
         :: runs != 0 -> act(runs); store(); goto again
@@ -275,7 +269,7 @@ restore:
     atomic { own(RESTORING); cut() }
     atomic {
         if
-        :: NEW && copy_gen == rec_gen - 1 && !outdated && copy != 0 &&
+        :: copy_gen == rec_gen - 1 && !outdated && copy != 0 &&
             STEP(RENEW) ->
             copy_gen = rec_gen
         :: else
@@ -297,7 +291,7 @@ restore:
         home = at;
         kept = image;
         if
-        :: NEW && STEP(LABEL) -> set_label(); sync()
+        :: STEP(LABEL) -> set_label(); sync()
         :: else
         fi;
         cut()
@@ -305,16 +299,13 @@ restore:
     atomic { rec_state = RUNNING; runs = me; say(RESTORED); goto again }
 boot:
     atomic {
-        if
-        :: NEW -> fetch()
-        :: else
-        fi;
+        fetch();
         cut()
     }
     atomic { own(RUNNING); home = at; cut() } /* no way back to another one's */
     atomic {
         if
-        :: NEW && STEP(LABEL) && file[at] != 0 -> set_label()
+        :: STEP(LABEL) && file[at] != 0 -> set_label()
         :: else
         fi;
         cut()

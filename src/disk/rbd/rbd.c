@@ -124,8 +124,8 @@ check_fencing(const qm_disk *layer, const qm_disk_host *host,
         return true;
     return qm__rbd_may_blocklist(image, host->deadline, error) &&
            qm__refuse(error,
-                      "%s has not recorded its QEMU's Ceph client; it may run "
-                      "an earlier release, or lack librbd1",
+                      "%s has not recorded its QEMU's Ceph client; it may lack "
+                      "librbd1",
                       owner->node);
 }
 

@@ -297,8 +297,8 @@ run_round(const trial *t, bool insist, GError **error)
     return open == NULL ||
            qm__refuse(error,
                       locked ? "%s does not get a lock that was released"
-                             : "%s does not answer: its quickmigd is too old, "
-                               "or the storage hangs there",
+                             : "%s does not answer: its quickmigd or the "
+                               "storage hangs there",
                       open->name);
 }
 

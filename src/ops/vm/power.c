@@ -248,8 +248,8 @@ warn_if_forced(const qm_power *p)
             p->name);
 }
 
-/* Every release obeys stop_action, and it needs no generation.  But it takes a
- * reload, so a stop request is the first choice. */
+/* stop_action needs no generation.  But it takes a reload, so a stop request is
+ * the first choice. */
 static bool
 needs_override(const qm_power *p, qm_stop action)
 {
@@ -328,7 +328,7 @@ turn_off(qm_power *p, qm_stop action, GError **error)
     if (!request_stop(p, action, override, error))
         return false;
     look_elsewhere(p);
-    /* An older release ignores the request and saves the guest. */
+    /* A stop that could not read the request has saved the guest. */
     if (is_saved(p) && !(clean ? request_stop(p, action, true, error)
                                : discard_memory(p, error)))
         return false;
@@ -375,7 +375,7 @@ restart(qm_power *p, const char *node, bool override, GError **error)
     if (!set_temporary(p, QM_TEMPORARY_HERE, node, error) ||
         !qm__power_await(p, qm__power_runs, true, error))
         return false;
-    if (saved && !override) /* an older release ignores the request */
+    if (saved && !override) /* the stop could not read the request */
         return restart(p, node, true, error);
     if (saved)
         return qm__refuse(error,
