@@ -6,19 +6,12 @@
 #include "storage/scsi/attached.h"
 #include "vault/vault-storage.h"
 
-static bool
-is_lun(const char *path)
-{
-    g_autoptr(qm_attached) a = NULL;
-
-    return qm__attached_find(path, &a, NULL);
-}
-
 void
 qm__attached_disks_accept(qm_hardware *hardware)
 {
     QM_EACH_IN (qm_obstacle, o, hardware->obstacles) {
-        if (o->path == NULL || o->kind != QM_OBSTACLE_DOUBT || !is_lun(o->path))
+        if (o->path == NULL || o->kind != QM_OBSTACLE_DOUBT ||
+            !qm__attached_is_lun(o->path))
             continue;
         g_free(o->text);
         o->kind = QM_OBSTACLE_NOTE;
@@ -35,7 +28,7 @@ qm__attached_disks_count(const qm_domxml *dom)
     unsigned n = 0;
 
     QM_EACH_IN (const qm_disk, disk, dom->devices)
-        n += is_lun(disk->path);
+        n += qm__attached_is_lun(disk->path);
     return n;
 }
 

@@ -157,3 +157,11 @@ qm__attached_find(const char *path, qm_attached **ret, GError **error)
     device = g_path_get_basename(target);
     return qm__attached_read(SYS, device, path, ret, error);
 }
+
+bool
+qm__attached_is_lun(const char *path)
+{
+    g_autoptr(qm_attached) a = NULL;
+
+    return path != NULL && qm__attached_find(path, &a, NULL);
+}

@@ -23,6 +23,8 @@ typedef struct {
 /* NOT_FOUND: there is no such device here; UNSUPPORTED: it is no whole LUN, or
  * none of SCSI: a partition, a volume of LVM, a loop device … */
 bool qm__attached_find(const char *path, qm_attached **ret, GError **error);
+/* Would that succeed?  @path may be NULL. */
+bool qm__attached_is_lun(const char *path);
 void qm__attached_free(qm_attached *a);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_attached, qm__attached_free)
 /* The same, by the kernel's @device ("dm-3", "sda") in @sys (/sys/class/block).

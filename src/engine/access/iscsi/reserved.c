@@ -131,11 +131,3 @@ qm__reserved_end_stale(const uint8_t *uuid, int64_t deadline, GError **error)
     (void) qm__vm_kill(uuid, QM_KILL_NOT_OWNER);
     return false;
 }
-
-bool
-qm__is_reservable(const char *path)
-{
-    g_autoptr(qm_attached) a = NULL;
-
-    return path != NULL && qm__attached_find(path, &a, NULL);
-}

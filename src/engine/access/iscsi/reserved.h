@@ -35,7 +35,5 @@ bool qm__reserved_hold(const uint8_t *uuid, int64_t deadline, GError **error);
  * so; BUSY: an action works on the VM, ask again.  Needs no cluster. */
 bool
 qm__reserved_end_stale(const uint8_t *uuid, int64_t deadline, GError **error);
-/* Is @path (may be NULL) a whole LUN, rather than a partition or a volume? */
-bool qm__is_reservable(const char *path);
 
 #endif

@@ -21,7 +21,7 @@
 #include "virt/vm-devices.h"
 #include "virt/vm-resize.h"
 #include "storage/scsi/reservation.h"
-#include "engine/access/iscsi/reserved.h"
+#include "storage/scsi/attached.h"
 #include "engine/engine-private.h"
 #include "base/url.h"
 #include "virt/vm-block.h"
@@ -169,7 +169,7 @@ qm__engine_attach(qm_engine *e, const qm_disk *storage, char **ret_target,
     }
     qm__disks_changed(e);
     if (e->params.reserve_disks && storage->device &&
-        qm__is_reservable(storage->path))
+        qm__attached_is_lun(storage->path))
         qm__engine_report(
             e, "attach",
             "disk %s is reserved from the VM's next move or start on", target);

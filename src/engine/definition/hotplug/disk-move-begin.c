@@ -13,7 +13,7 @@
 #include "base/refuse.h"
 #include "base/share.h"
 #include "base/spawn.h"
-#include "engine/access/iscsi/reserved.h"
+#include "storage/scsi/attached.h"
 #include "engine/data/disk-state.h"
 #include "engine/state/disk-journal.h"
 #include "disk-move.h"
@@ -68,7 +68,7 @@ check_disk(qm_engine *e, const char *live, const char *target, GError **error)
     if (from->read_only || from->shareable)
         return refuse(target, "it is read-only or shared", error);
     if (e->params.reserve_disks && from->device &&
-        qm__is_reservable(from->path))
+        qm__attached_is_lun(from->path))
         return refuse(target, "it is a reserved device of the host", error);
     return true;
 }

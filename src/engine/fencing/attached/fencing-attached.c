@@ -272,7 +272,7 @@ attached_hand_over(qm_engine *e, int64_t deadline, GError **error)
     bool ok, reserves = false;
 
     QM_EACH_IN (const qm_disk, d, e->dom->devices)
-        reserves |= e->params.reserve_disks && qm__is_reservable(d->path);
+        reserves |= e->params.reserve_disks && qm__attached_is_lun(d->path);
     if (e->dom->devices->len == 0 || (!reserves && held->len == 0))
         return true;
     if (!qm__vm_get_state(e->vm, deadline, &state, error))
