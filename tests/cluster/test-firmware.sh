@@ -65,9 +65,12 @@ same_tpm() { # NODE WHEN
 # --- steps
 
 node_dies() {
-    local from to
+    local from to before i
     from=$(vm_node vm1)
-    store_variable BootOrder=7
+    before=$(logged "$from" 'quickmigd.*UEFI variables stored')
+    for i in 1 2 3 4 5 6 7; do store_variable BootOrder=$i; done
+    [[ $(logged "$from" 'quickmigd.*UEFI variables stored') -ge $((before + 5)) ]] ||
+        die "the changes have waited for monitors"
     SEEDS=$(seeds "$from")
     vm_remember vm1
     lab kill "$from"
