@@ -32,8 +32,7 @@ enum {
     TAKEN = 2,
     SAMPLED = 4,
     HAS_RECENT = 8,
-    FLUSHED = 16, /* these two: of the VM, in each first entry */
-    FROZEN = 32,
+    FROZEN = 32, /* of the VM, in each first entry */
     UNCHECKED = 64,
     WHOLE = 128, /* a second entry, with this hash */
     ASKED = 256, /* a second entry, with this time */
@@ -102,8 +101,7 @@ layer_out(const qm_fingerprints *all, const qm_fingerprint *p, GByteArray *out)
                            .backing = p->backing,
                            .mtime_us = p->asked_mtime_us};
 
-    entry_out(p, (all->flushed ? FLUSHED : 0) | (all->frozen ? FROZEN : 0),
-              out);
+    entry_out(p, all->frozen ? FROZEN : 0, out);
     if (!p->whole && !p->asked)
         return;
     memcpy(more.target, p->target, sizeof more.target);
@@ -159,7 +157,6 @@ add_entry(qm_fingerprints *all, const qm_fingerprint *p, uint32_t flags)
 {
     qm_fingerprint *first;
 
-    all->flushed |= (flags & FLUSHED) != 0;
     all->frozen |= (flags & FROZEN) != 0;
     if ((flags & (WHOLE | ASKED)) == 0 || all->layers->len == 0) {
         g_array_append_val(all->layers, *p);

@@ -38,8 +38,7 @@ typedef struct {
     uint64_t image_id;   /* the saved state that they belong to; 0: none */
     uint64_t generation; /* the record's when they were taken */
     uint32_t node_id;    /* that took them */
-    bool flushed;        /* the guest's file systems, before the save */
-    bool frozen;         /* they may still be */
+    bool frozen;         /* the guest's file systems may be */
     GArray *layers;      /* qm_fingerprint */
 } qm_fingerprints;
 

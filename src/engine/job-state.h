@@ -56,6 +56,7 @@ typedef struct {
     qm_stop_cause cause;
     bool flushed; /* the guest's file systems, just before its pause */
     bool frozen;  /* they may still be: its agent has not confirmed the thaw */
+    bool fingerprinted; /* this process has seen the disks at the commit */
     qm_copy copy;
     qm_live *live;            /* while the guest runs; NULL: none */
     qm_image_writer *written; /* of the last save; NULL: none */

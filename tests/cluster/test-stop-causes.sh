@@ -136,7 +136,23 @@ step_changed_device() {
     on n1 pcs node unstandby --all
     boots dev
     logged "disk vda changed after the memory was saved (other content)"
+    with_all failed_restart
     on n1 quickmig poweroff dev
+}
+
+failed_restart() {
+    local from to
+    from=$(vm_node dev)
+    to=$([[ $from == n1 ]] && echo n2 || echo n1)
+    say "it changes after the start on $to, which has lost its key, has failed"
+    on n1 crm_resource -r dev --meta -p allow-migrate -v false
+    on "$to" rm /var/lib/quickmig/node.key
+    on n1 pcs node standby "$from"
+    is dev SAVED
+    logged "dev: .*start it on $from"
+    overwrite
+    on n1 pcs node unstandby "$from"
+    boots dev
 }
 
 step_touched_file() {
@@ -156,8 +172,7 @@ step_touched_after_flush() {
     on n1 quickmig stop flushed
     logged "flushed: .*flush: the guest's file systems in"
     touch "$(vm_disk_path flushed)"
-    on n1 quickmig start flushed
-    boots flushed
+    start_asks flushed "other modification time"
     on n1 quickmig poweroff flushed
 }
 
@@ -167,7 +182,7 @@ step_no_reaction() {
     start deaf 's|</cmdline>| acpi=off&|'
     on n1 crm resource stop deaf
     is deaf SAVED
-    start_asks deaf "could not be read in full"
+    start_asks deaf "was not read in full"
     on n1 quickmig poweroff deaf
 }
 

@@ -245,7 +245,7 @@ question_is_stored_and_answered(void **state)
     back = qm__fingerprints_in(data);
     assert_int_equal(back->layers->len, 1);
     print = qm__fingerprints_entry(back, l);
-    assert_true(back->frozen && !back->flushed && print->unchecked);
+    assert_true(back->frozen && print->unchecked);
     assert_true(print->whole && print->whole_hash[31] == 7);
     assert_true(qm__fingerprints_confirm(back));
     assert_int_equal(print->mtime_us, 5);

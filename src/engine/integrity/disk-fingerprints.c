@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Fingerprints are taken after QEMU has closed the disks, and only by a stop,
- * so a live migration's downtime includes none of this.  Whole disks are read
- * only if the VM stays stopped.
+ * A stop takes a fingerprint before its commit, so that no failure leaves its
+ * memory without one, and again when QEMU has closed the disks.  A migration
+ * takes none, which would lengthen its downtime; its memory is resumed unasked
+ * only for a short time.  Whole disks are read only if the VM stays stopped.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -23,6 +24,8 @@
 #define GATE_TIME  QM_S       /* a gate answers at once, or hangs */
 #define TRIAL_TIME (2 * QM_S) /* of reading, before its rate is trusted */
 #define START_PART 4 /* of a start's timeout is for reading whole disks */
+/* Of a migration's memory: more than the longest delay between two starts. */
+#define TRUSTED_FOR (15 * 60 * QM_S)
 
 static qm_disk_host
 host_of(const qm_engine *e)
@@ -203,20 +206,27 @@ if_incomplete(const qm_disk *l, qm_fingerprints *all)
                : NULL;
 }
 
-/* True: @all has changed. */
-static bool
-read_whole_disks(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
+static uint64_t
+unread_bytes(const GPtrArray *layers, qm_fingerprints *all)
 {
-    reading r = {.e = e};
-    int64_t start_time;
-    bool changed = false;
+    uint64_t total = 0;
 
     QM_EACH_IN (const qm_disk, l, layers)
-        r.total +=
+        total +=
             if_incomplete(l, all) != NULL ? if_incomplete(l, all)->size : 0;
-    if (r.total == 0 || !qm__stop_may_last(e, &start_time))
-        return false;
-    r.began = qm__now();
+    return total;
+}
+
+/* True: @all has changed.  A later stop cannot vouch for the time in between,
+ * so it leaves a disk unchecked. */
+static bool
+read_whole_disks(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all,
+                 int64_t start_time)
+{
+    reading r = {
+        .e = e, .began = qm__now(), .total = unread_bytes(layers, all)};
+    bool changed = false;
+
     r.until = MIN(qm__engine_half(e), qm__deadline_in(start_time / START_PART));
     QM_EACH_IN (const qm_disk, l, layers) {
         qm_fingerprint *print = if_incomplete(l, all);
@@ -230,7 +240,7 @@ read_whole_disks(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
             break;
         }
         changed = print->whole = true;
-        print->unchecked = false;
+        print->unchecked &= !e->save.fingerprinted;
     }
     return changed;
 }
@@ -260,13 +270,25 @@ needs_proof(qm_engine *e)
            (e->params.stop_by_cause || e->params.stop_action != QM_STOP_SAVE);
 }
 
-static void
-take_all(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
+/* The memory is a migration's, and neither node has stopped the VM since. */
+static bool
+is_abandoned(const qm_engine *e, const qm_fingerprints *stored)
 {
+    return stored->image_id != e->record.image_id &&
+           (e->record.target.id != 0 ||
+            e->record.state == QM_STATE_RESTORING) &&
+           g_get_real_time() - e->record.time_us > TRUSTED_FOR;
+}
+
+static qm_fingerprints *
+take_all(qm_engine *e, const GPtrArray *layers, qm_fingerprints *earlier)
+{
+    qm_fingerprints *all = with_recent_writes(e, layers, earlier);
+    bool late = is_abandoned(e, earlier);
+
     all->image_id = e->record.image_id;
     all->generation = e->record.generation;
     all->node_id = qm__cluster_self(e->cluster)->id;
-    all->flushed = e->save.flushed;
     all->frozen = e->save.frozen;
     QM_EACH_IN (const qm_disk, l, layers) {
         qm_fingerprint *print = qm__fingerprints_entry(all, l);
@@ -280,45 +302,75 @@ take_all(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
                               "disk %s: changes will not be detected: %s",
                               l->target, why->message);
         print->unchecked =
-            !qm__fingerprint_is_complete(l, print) && needs_proof(e);
+            late || (!qm__fingerprint_is_complete(l, print) && needs_proof(e));
     }
+    return all;
 }
 
-static bool
-store(qm_engine *e, GError **error)
+void
+qm__fingerprint_before_commit(qm_engine *e)
 {
     g_autoptr(qm_fingerprints) earlier = NULL;
     g_autoptr(qm_fingerprints) all = NULL;
     g_autoptr(GPtrArray) layers = NULL;
-    int64_t began = qm__now();
+    g_autoptr(GError) why = NULL;
 
-    if (!load(e, &earlier, error))
-        return false;
-    /* A second one would approve whatever has changed since the first. */
-    if (earlier->image_id == e->record.image_id)
-        return true;
-    if (!list_chains(e, &layers, error))
-        return false;
-    all = with_recent_writes(e, layers, earlier);
-    take_all(e, layers, all);
-    if ((!qm__vault_acquired(e->vault) &&
-         !qm__engine_acquire(e, still_saved, host_of(e).deadline, error)) ||
-        !save(e, all, error) ||
-        (read_whole_disks(e, layers, all) && !save(e, all, error)))
-        return false;
-    qm__engine_report(e, STEP, "stored in %" PRIi64 " ms",
-                      (qm__now() - began) / QM_MS);
-    return true;
+    if (e->save.adopted || e->leaving) /* the guest is waiting for its QEMU */
+        return;
+    e->save.fingerprinted = true;
+    qm__fingerprint_collect(e, e->t.end);
+    if (load(e, &earlier, &why) && list_chains(e, &layers, &why))
+        all = take_all(e, layers, earlier);
+    if (all == NULL || !save(e, all, &why))
+        qm__engine_report(e, STEP, "not stored yet: %s", why->message);
 }
 
+static bool
+acquire(qm_engine *e, GError **error)
+{
+    return qm__vault_acquired(e->vault) ||
+           qm__engine_acquire(e, still_saved, host_of(e).deadline, error);
+}
+
+/* Only the stop that has saved the guest replaces a fingerprint: a later one
+ * would approve whatever has changed since. */
+static bool
+store(qm_engine *e, bool owner, GError **error)
+{
+    g_autoptr(qm_fingerprints) stored = NULL;
+    g_autoptr(qm_fingerprints) taken = NULL;
+    g_autoptr(GPtrArray) layers = NULL;
+    int64_t began = qm__now(), start_time;
+    qm_fingerprints *all;
+
+    if (!load(e, &stored, error) || !list_chains(e, &layers, error))
+        return false;
+    if (owner &&
+        (e->save.fingerprinted || stored->image_id != e->record.image_id)) {
+        taken = take_all(e, layers, stored);
+        if (!acquire(e, error) || !save(e, taken, error))
+            return false;
+        qm__engine_report(e, STEP, "stored in %" PRIi64 " ms",
+                          (qm__now() - began) / QM_MS);
+    }
+    all = taken != NULL ? taken : stored;
+    if (all->image_id != e->record.image_id || unread_bytes(layers, all) == 0 ||
+        !qm__stop_may_last(e, &start_time))
+        return true;
+    return acquire(e, error) &&
+           (!read_whole_disks(e, layers, all, start_time) ||
+            save(e, all, error));
+}
+
+/* After a failed migration both ends stop at once, and the source does this. */
 void
 qm__fingerprint_store(qm_engine *e)
 {
+    bool owner = e->record.owner.id == qm__cluster_self(e->cluster)->id;
     g_autoptr(GError) why = NULL;
 
     if (e->record.state == QM_STATE_SAVED &&
-        e->record.owner.id == qm__cluster_self(e->cluster)->id &&
-        !store(e, &why))
+        (owner || e->record.target.id == 0) && !store(e, owner, &why))
         qm__engine_report(e, STEP,
                           "not stored: %s; run quickmig discard before you "
                           "change a disk of this VM",
@@ -371,30 +423,25 @@ verify_layer(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
 }
 
 /* A resume would corrupt a disk that has changed.  A boot would lose what only
- * the memory holds, and only the administrator knows which is the case. */
+ * the memory holds, and only the administrator knows which is the case.  That
+ * is so even after a flush, because the guest runs between thaw and pause. */
 static bool
-decide_doubt(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
-             qm_fault *ret_fault, GError **error)
+ask(qm_engine *e, const qm_disk *l, qm_fingerprints *all, GError **error)
 {
     const char *vm =
         e->resource != NULL ? e->resource : qm_vault_get_info(e->vault)->name;
-    g_autofree char *doubt = g_strdup_printf(
-        "disk %s may have changed after the memory was saved (%s): %s",
-        l->target,
-        qm__fingerprints_entry(all, l)->unchecked
-            ? "it could not be read in full"
-            : "other modification time",
-        l->name);
 
-    *ret_fault = all->flushed ? QM_FAULT_IMAGE : QM_FAULT_HOST;
-    if (all->flushed)
-        return qm__fail(error, QM_ERROR_MISMATCH, "%s", doubt);
     return save(e, all, error) &&
-           qm__refuse(
-               error,
-               "%s. Either boot it (quickmig discard %s), or confirm that the "
-               "disk is unchanged (quickmig vault edit %s --noted-disks)",
-               doubt, vm, vm);
+           qm__refuse(error,
+                      "disk %s may have changed after the memory was saved "
+                      "(%s): %s. Either boot it (quickmig discard %s), or "
+                      "confirm that the disk is unchanged (quickmig vault edit "
+                      "%s --noted-disks)",
+                      l->target,
+                      qm__fingerprints_entry(all, l)->unchecked
+                          ? "it was not read in full then"
+                          : "other modification time",
+                      l->name, vm, vm);
 }
 
 bool
@@ -408,10 +455,15 @@ qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error)
 
     if (!load(e, &all, error))
         return false;
-    if (all->image_id != e->record.image_id)
+    if (all->image_id != e->record.image_id && !is_abandoned(e, all))
         return true;
     if (!list_chains(e, &layers, error))
         return false;
+    if (all->image_id != e->record.image_id) {
+        g_autoptr(qm_fingerprints) earlier = g_steal_pointer(&all);
+
+        all = take_all(e, layers, earlier);
+    }
     QM_EACH_IN (const qm_disk, l, layers) {
         if (!verify_layer(e, l, all, &why)) {
             *ret_fault = why->code == QM_ERROR_MISMATCH    ? QM_FAULT_IMAGE
@@ -422,8 +474,10 @@ qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error)
         if (doubtful == NULL && qm__fingerprints_entry(all, l)->asked)
             doubtful = l;
     }
-    if (doubtful != NULL)
-        return decide_doubt(e, doubtful, all, ret_fault, error);
+    if (doubtful != NULL) {
+        *ret_fault = QM_FAULT_HOST;
+        return ask(e, doubtful, all, error);
+    }
     qm__engine_report(e, STEP, "verified in %" PRIi64 " ms",
                       (qm__now() - began) / QM_MS);
     return !all->frozen ||

@@ -15,13 +15,14 @@ void qm__fingerprint_collect(qm_engine *e, int64_t deadline);
 /* Before a migration, with the vault acquired: stores those lists for the next
  * owner, whose gates start empty. */
 void qm__fingerprint_hand_over(qm_engine *e);
-/* At the end of a stop: if this node has left the VM saved, stores the
- * fingerprint.  A failure is only logged; failing a stop fences the node. */
+/* In a stop's save, with the guest paused and its disks flushed.  A failure is
+ * only logged, here and below: failing a stop fences the node. */
+void qm__fingerprint_before_commit(qm_engine *e);
+/* At the end of a stop that leaves the VM saved, also of one after a failed
+ * start: stores what the fingerprint still lacks. */
 void qm__fingerprint_store(qm_engine *e);
-/* Before a restore.  QM_FAULT_IMAGE: a disk has changed, or may have and the
- * memory holds no unwritten data.  If it may hold some: REFUSED with
- * QM_FAULT_HOST, until qm__fingerprint_confirm().  A saved state without a
- * fingerprint passes. */
+/* Before a restore.  QM_FAULT_IMAGE: a disk has changed.  If it may have:
+ * REFUSED with QM_FAULT_HOST, until qm__fingerprint_confirm(). */
 bool qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error);
 /* Was a start refused like that?  @record: the vault's. */
 bool qm__fingerprint_is_in_doubt(qm_vault *vault, const qm_record *record);

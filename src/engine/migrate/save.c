@@ -22,6 +22,7 @@
 #include "queue-wait.h"
 #include "transport.h"
 #include "engine/job-record.h"
+#include "engine/integrity/disk-fingerprints.h"
 #include "engine/access/vault/image-readers.h"
 
 #define TARGET_FIRST QM_S /* how long a target that is taking over has */
@@ -312,8 +313,11 @@ qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
     g_clear_pointer(&e->save.written, qm__image_writer_free);
     qm__readers_scrub(e, qm__engine_rate, deadline);
     began = qm__now();
-    return qm__engine_stream(e, deadline, &e->save.written, error) &&
-           commit(e, qm__image_written(e->save.written), began, error);
+    if (!qm__engine_stream(e, deadline, &e->save.written, error))
+        return false;
+    if (target == NULL)
+        qm__fingerprint_before_commit(e);
+    return commit(e, qm__image_written(e->save.written), began, error);
 }
 
 /* From the entry to SAVING up to the commit.  @error: not NULL. */
