@@ -11,6 +11,8 @@ tests_sim_shim_la_SOURCES = \
 	tests/sim/shim/corosync.c \
 	tests/sim/shim/files.c \
 	tests/sim/shim/host.c \
+	tests/sim/shim/local.c \
+	tests/sim/shim/local.h \
 	tests/sim/shim/page.h \
 	tests/sim/shim/virt-domain.c \
 	tests/sim/shim/virt-host.c \

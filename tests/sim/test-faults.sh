@@ -4,7 +4,7 @@
 # timeout: 1800
 #
 # Each operation on the simulated cluster, with one call after another failing
-# or hanging.
-faults=5
+# or hanging, or meeting a fault of the node's own means.
+faults=4
 [[ ${QM_ALL:-no} == no ]] || faults=150
 exec "$(dirname "$0")/run" sweeps --sweep $faults

@@ -20,7 +20,8 @@ sim_get_page(void)
     static sim_page *page;
 
     if (page == NULL) {
-        int fd = (int) syscall(SYS_openat, AT_FDCWD, SIM_DIR "/page", O_RDWR);
+        int fd =
+            SPARE_FD(syscall(SYS_openat, AT_FDCWD, SIM_DIR "/page", O_RDWR));
 
         page =
             mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);

@@ -22,6 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 #include <utime.h>
+#include "local.h"
 #include "page.h"
 #include "wire.h"
 
@@ -95,7 +96,7 @@ restamp(int fd, long result)
     struct stat st;
 
     if (result >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
-        ((int64_t) st.st_dev == page->local_device ||
+        (sim_is_local(st.st_dev) ||
          (int64_t) st.st_dev == page->shared_device) &&
         st.st_mtime > time(NULL))
         (void) futimens(fd, NULL);
@@ -105,7 +106,11 @@ restamp(int fd, long result)
 ssize_t
 write(int fd, const void *data, size_t size)
 {
-    return restamp(fd, syscall(SYS_write, fd, data, size));
+    ssize_t written = sim_is_read_only(fd, "")
+                          ? -1
+                          : restamp(fd, syscall(SYS_write, fd, data, size));
+
+    return sim_log_fails(fd) ? -1 : written; /* the test keeps the line */
 }
 
 /* --- calls that can fail ------------------------------------------------- */
@@ -123,7 +128,7 @@ open_file(int dir, const char *name, int flags, va_list rest)
         if (access(other, F_OK) == 0)
             name = other;
     }
-    if (fails("file.open", dir, name))
+    if (fails("file.open", dir, name) || sim_refuses_open(dir, name, flags))
         return -1;
     fd = (int) syscall(SYS_openat, dir, name, flags, mode);
     return creates ? (int) restamp(fd, fd) : fd;
@@ -166,7 +171,7 @@ pread(int fd, void *data, size_t size, off_t at)
 ssize_t
 pwrite(int fd, const void *data, size_t size, off_t at)
 {
-    return fails("file.write", fd, "")
+    return fails("file.write", fd, "") || sim_is_read_only(fd, "")
                ? -1
                : restamp(fd, syscall(SYS_pwrite64, fd, data, size, at));
 }
@@ -186,7 +191,8 @@ fdatasync(int fd)
 int
 renameat(int dir, const char *name, int new_dir, const char *new_name)
 {
-    return fails("file.rename", new_dir, new_name)
+    return fails("file.rename", new_dir, new_name) ||
+                   sim_is_read_only(new_dir, new_name)
                ? -1
                : renameat2(dir, name, new_dir, new_name, 0);
 }
@@ -194,7 +200,7 @@ renameat(int dir, const char *name, int new_dir, const char *new_name)
 int
 unlinkat(int dir, const char *name, int flags)
 {
-    return fails("file.unlink", dir, name)
+    return fails("file.unlink", dir, name) || sim_is_read_only(dir, name)
                ? -1
                : (int) syscall(SYS_unlinkat, dir, name, flags);
 }

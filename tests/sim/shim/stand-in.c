@@ -26,8 +26,9 @@ exec_job(const char *id)
 {
     char **r = sim_call(FIELDS("sim.exec", id, NUMBER(getpid())));
 
-    if (setsid() < 0 || dup2(open(r[1], O_RDONLY | O_CLOEXEC), 0) < 0 ||
-        dup2(open(r[2], O_WRONLY | O_APPEND | O_CLOEXEC), 1) < 0 ||
+    if (setsid() < 0 ||
+        dup2(SPARE_FD(open(r[1], O_RDONLY | O_CLOEXEC)), 0) < 0 ||
+        dup2(SPARE_FD(open(r[2], O_WRONLY | O_APPEND | O_CLOEXEC)), 1) < 0 ||
         dup2(1, 2) < 0)
         err(127, "job %s", id);
     for (r += 3; strchr(*r, '=') != NULL; r++)
@@ -60,7 +61,7 @@ be_init(const char *node, const char *directory)
         return 0;
     if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) <
             0 ||
-        mount(directory, "/run/node", NULL, MS_BIND, NULL) < 0 ||
+        mount(directory, "/run/node", NULL, MS_BIND | MS_REC, NULL) < 0 ||
         sethostname(node, strlen(node)) < 0)
         err(1, "setting up %s", node);
     /* Only a node of another release has that directory. */
@@ -102,7 +103,7 @@ copy(int from, int to, size_t most)
 static int
 be_tool(int argc, char **argv)
 {
-    int file = memfd_create("tool", 0);
+    int file = SPARE_FD(memfd_create("tool", 0));
     const char *request[64] = {"tool", NUMBER(file),
                                program_invocation_short_name};
     char **r;

@@ -180,8 +180,8 @@ ppoll(struct pollfd *fds, nfds_t n, const struct timespec *timeout,
     for (nfds_t i = 0; i < n; i++)
         all[i] = fds[i];
     all[n].events = POLLIN;
-    all[n].fd = (int) syscall(SYS_openat, AT_FDCWD, path,
-                              O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    all[n].fd = SPARE_FD(
+        syscall(SYS_openat, AT_FDCWD, path, O_RDWR | O_NONBLOCK | O_CLOEXEC));
     while (ready == 0 && !has_expired(&t)) {
         ready = real_poll(all, n + 1, true, mask) < 0
                     ? -1

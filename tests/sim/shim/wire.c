@@ -24,7 +24,7 @@ sim_send(const char *const *request)
     const struct sockaddr_un to = {AF_UNIX, SIM_DIR "/socket"};
     struct iovec iov[FIELDS_MAX];
     struct msghdr message = {.msg_iov = iov};
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    int fd = SPARE_FD(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
 
     for (; *request != NULL && message.msg_iovlen < FIELDS_MAX; request++)
         iov[message.msg_iovlen++] =

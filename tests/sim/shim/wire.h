@@ -9,8 +9,10 @@
  * no care.  A reply's first field is an error number, or 0.
  */
 #include <dlfcn.h>
+#include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 
 #define SIM_DIR "/run/sim"
 
@@ -41,6 +43,21 @@ int sim_status(const char *const *request);
 
 /* Fails the scenario.  The libraries that make-stub generates call it. */
 void sim_unsupported(const char *function);
+
+/* A descriptor of the simulation's own, even if the process has none left. */
+#define SPARE_FD(call)                                                         \
+    ({                                                                         \
+        int fd_ = (int) (call);                                                \
+        struct rlimit old_;                                                    \
+        if (fd_ < 0 && errno == EMFILE &&                                      \
+            getrlimit(RLIMIT_NOFILE, &old_) == 0) {                            \
+            (void) setrlimit(RLIMIT_NOFILE,                                    \
+                             &(struct rlimit){old_.rlim_max, old_.rlim_max});  \
+            fd_ = (int) (call);                                                \
+            (void) setrlimit(RLIMIT_NOFILE, &old_);                            \
+        }                                                                      \
+        fd_;                                                                   \
+    })
 
 /* The function that a preloaded one replaces. */
 #define REAL(name)                                                             \

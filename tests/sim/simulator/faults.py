@@ -9,11 +9,16 @@ import errno
 import fnmatch
 import os
 import re
+import zlib
 
 from .kernel import CallError
+from .local import is_local
 
 ERR_RPC, EX_DISCONNECT = 39, 102
 FILE_HANG = 100                 # seconds; longer than any action's timeout
+LOCAL_LASTS = 10                # seconds, in a sweep
+AMBUSH_LASTS = 30               # seconds for which a fault awaits its call
+PAIRS = 8                       # of local faults, for each call
 # quickmigd's periodic work is swept by itself.
 BACKGROUND = re.compile(
     "init|Node|quickmig-reporter|"
@@ -45,8 +50,18 @@ def modes(name):
             ["outage"] * ("/file." in name))
 
 
-def weight(name):
-    """How much a sample prefers the call: changes most, rereads least."""
+def local_modes(name, possible):
+    """Each local fault, and some pairs."""
+    def pick(i):
+        return possible[zlib.crc32(f"{i}{name}".encode()) % len(possible)]
+    return possible + [f"{pick(i)}+{pick(i + PAIRS)}" for i in range(PAIRS)]
+
+
+def weight(mode, name):
+    """How much a sample prefers the call: changes most, rereads least.  Local
+    faults prefer what handles the guest."""
+    if is_local(mode) and re.search("/(quickmig|monitor|qemu)/", name):
+        return weight("fail", name) / 20
     if CHANGES.search(name):
         return 100
     if re.search(r"file\.(write|sync|rename|lock)", name):
@@ -68,12 +83,20 @@ class Faults:
         self.seen = []
         self.hit = set()                # patterns of rules
         self.background = False         # which programs' calls are seen
+        self.possible = None            # call: its local faults, if wanted
+        self.ambushes = []              # functions of a call's name and node
+        self.watching = False
         self.injected = self.outage_until = 0
+
+    def report_files(self):
+        self.world.kernel.page.report_files = (
+            self.watching or bool(self.ambushes))
 
     def watch(self):
         self.counts.clear()
         self.seen, self.injected = [], 0
-        self.world.kernel.page.report_files = 1
+        self.watching = True
+        self.report_files()
 
     def add(self, mode, pattern):
         if not self.rules:
@@ -83,7 +106,29 @@ class Faults:
     def heal(self):
         self.rules.clear()
         self.outage_until = 0
-        self.world.kernel.page.report_files = 0
+        self.watching, self.possible = False, None
+        self.report_files()
+
+    def ambush(self, faults, seconds, pattern, number):
+        """The local faults strike at that call among those that match."""
+        def count(name, node):
+            nonlocal number
+            number -= fnmatch.fnmatchcase(name, pattern)
+            if number == 0:
+                number = -1
+                self.world.log(f"at {name}:")
+                self.world.local.inject(faults, seconds, node)
+
+        def task():
+            yield lambda: number < 0, AMBUSH_LASTS
+            self.ambushes.remove(count)
+            self.report_files()
+        self.ambushes.append(count)
+        self.report_files()
+        self.world.kernel.start(task())
+
+    def local_have_ended(self):
+        return not self.ambushes and self.world.local.have_ended()
 
     def mode_for(self, call):
         if not self.world.kernel.page.report_files:
@@ -91,15 +136,22 @@ class Faults:
         kind = f"{call.node.name}/{call.program}/{label(call)}"
         self.counts[kind] += 1
         name = f"{kind}/{self.counts[kind]}"
-        if bool(BACKGROUND.match(call.program)) == self.background:
+        for count in self.ambushes:
+            count(name, call.node)
+        if self.watching and (
+                bool(BACKGROUND.match(call.program)) == self.background):
             self.seen.append(name)
+            if self.possible is not None:
+                self.possible[name] = list(self.world.local.possible())
             self.world.log(f"call {name}")
         for mode, pattern in self.rules:
             if fnmatch.fnmatchcase(name, pattern):
                 self.injected += 1
                 self.hit.add(pattern)
                 self.world.log(f"FAULT: {mode} {name}")
-                return mode
+                if not is_local(mode):
+                    return mode
+                self.world.local.inject(mode, LOCAL_LASTS, call.node)
         return None
 
     def delay(self, call, mode):

@@ -9,6 +9,7 @@ import math
 import random
 import re
 
+from .local import RESOURCES
 from .scenario import Scenario, Step
 
 ACTIONS = 30
@@ -49,6 +50,20 @@ KINDS = (
 LONG_OUTAGE = 200               # seconds: enough for a failover
 OFFSETS = -7200, -90, -3, 3, 90, 7200   # of a clock, seconds
 STRATEGIES = None, None, "utilization", "balanced", "minimal"
+# Local faults, which come on top of these.
+HARMS = (*RESOURCES, *["kill-*"] * 3, *["kill-io"] * 3, "kill-tool",
+         "kill-daemon", "kill-launcher", "kill-send", "kill-receive")
+HARM_LASTS = 0.1, 1, 3, 10, 10, 40      # seconds; a stop has 300
+HARM_CHANCE = 0.5
+# A step, and the programs in whose calls a local fault strikes after it.
+VICTIMS = (
+    ("quickmig (move|drain)|standby", (
+        "migrate_to", "migrate_from", "quickmigd-send", "quickmigd-receive",
+        "stop", "quickmig")),
+    ("quickmig (stop|shutdown|reboot)|Stopped|leave", ("stop",)),
+    ("quickmig (start|undrain)|kill|boot|repair", ("start",)),
+    ("", ("monitor", "*")),
+)
 
 
 def set_up(rng, nodes, vms, release):
@@ -98,9 +113,29 @@ def actions(rng, nodes, vms):
             yield f"wait {pause}"
 
 
+def with_harms(rng, steps, nodes):
+    """Adds local faults, alone and in pairs: now, or at some call to come."""
+    def harm(place):
+        fault = rng.choice(HARMS)
+        return fault + f".{rng.randrange(12)}" * ("kill" in fault) + place
+    for step in steps:
+        if not step.startswith("wait") and rng.random() < HARM_CHANCE:
+            programs = next(p for key, p in VICTIMS if re.search(key, step))
+            calls = f"*/{rng.choice(programs)}/*"
+            for _ in range(rng.choice((1, 1, 2))):
+                seconds, node = rng.choice(HARM_LASTS), rng.choice(nodes)
+                if rng.random() < 0.2:
+                    yield f"harm {harm(f'@{node}')} {seconds}"
+                else:
+                    yield (f"harm {harm('')} {seconds} {calls} "
+                           f"{int(120 ** rng.random())}")
+        yield step
+
+
 def suits(step, release):
-    """Before 0.5.0, a stop without libvirtd gets its node fenced."""
-    return not (release and step.startswith("daemon n2"))
+    """Before 0.5.0, a stop without libvirtd gets its node fenced.  0.5.0 does
+    not survive local faults."""
+    return not (release and step.startswith(("daemon n2", "harm")))
 
 
 def generate(seed, release=""):
@@ -109,7 +144,9 @@ def generate(seed, release=""):
     vms = [f"vm{i + 1}" for i in range(rng.choice((3, 3, 3, 4, 4, 6, 12)))]
     lines = [*set_up(rng, nodes, vms, release), "subscribe", "unattended",
              *limit_capacity(rng, nodes, vms),
-             *(s for s in actions(rng, nodes, vms) if suits(s, release)),
+             *(s for s in with_harms(random.Random(f"{seed}/local"),
+                                     actions(rng, nodes, vms), nodes)
+               if suits(s, release)),
              "recover"]
     return Scenario(f"random/seed-{seed}", steps=[
         Step(f"step {i + 1}", line.split()) for i, line in enumerate(lines)])

@@ -40,12 +40,20 @@ class CallError(Exception):
     """A call's error number and message."""
 
 
+class NodePage(ctypes.Structure):
+    """sim_node of shim/page.h."""
+    _fields_ = [("devices", ctypes.c_int64 * 2),
+                ("read_only", ctypes.c_int64 * 2),
+                ("log_error", ctypes.c_int64)]
+
+
 class Page(ctypes.Structure):
     """sim_page of shim/page.h."""
     _fields_ = [(name, ctypes.c_int64) for name in (
         "now", "epoch", "local_device", "shared_device", "report_files",
         "io_helpers")] + [
         ("skew", ctypes.c_int64 * 64),
+        ("nodes", NodePage * 64),
         ("at", ctypes.c_int64 * TIMERS),
         ("expiries", ctypes.c_uint32 * TIMERS)]
 
@@ -69,6 +77,12 @@ class Call:
 
     def __del__(self):
         self.connection.close()
+
+
+def mount_tmpfs(path, options="mode=755", flags=0):
+    if libc.mount(b"sim", path.encode(), b"tmpfs", flags,
+                  options.encode()) != 0:
+        raise OSError(ctypes.get_errno(), f"cannot mount {path}")
 
 
 def is_ready(fd, events):

@@ -9,9 +9,8 @@ import queue
 import subprocess
 import sys
 
-from .kernel import libc
+from .kernel import libc, mount_tmpfs
 from .trial import Trial
-from .world import mount_tmpfs
 
 ISOLATE = ("unshare --user --map-root-user --mount --pid --net --ipc --fork "
            "--kill-child --mount-proc").split()

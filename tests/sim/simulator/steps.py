@@ -6,12 +6,11 @@ import re
 import uuid
 from pathlib import Path
 
-from .kernel import DIR, SHARED, Failure
+from .kernel import DIR, SHARED, Failure, mount_tmpfs
 from .libvirt import MACHINE
+from .local import MS_REMOUNT
 from .node import BUILD, SOURCE, install_release
-from .world import mount_tmpfs
 
-MS_REMOUNT = 32
 COMMAND_LIMIT, IDLE_LIMIT = 2000, 600   # seconds
 QUIET = 1                               # for quickmigd to react
 DOMAIN = """<domain type='kvm'><name>{name}</name><uuid>{uuid}</uuid>
@@ -272,6 +271,7 @@ class Steps:
 
     def do_recover(self):
         world = self.world
+        yield world.faults.local_have_ended
         yield from world.availability.await_starts()
         self.do_reconnect(*world.nodes)
         for name in world.nodes:
@@ -325,6 +325,13 @@ class Steps:
 
     def do_fault(self, mode, pattern):
         self.world.faults.add(mode, pattern)
+
+    def do_harm(self, faults, seconds, calls=None, number=1):
+        if calls:
+            self.world.faults.ambush(faults, float(seconds), calls,
+                                     int(number))
+        else:
+            self.world.local.inject(faults, float(seconds))
 
     def do_heal(self):
         if not self.world.faults.injected:

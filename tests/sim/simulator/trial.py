@@ -8,6 +8,7 @@ import traceback
 
 from . import oracle
 from .kernel import Failure
+from .local import is_local
 from .steps import Steps
 from .world import World
 
@@ -21,6 +22,7 @@ class Result:
     log: str = ""
     seconds: float = 0
     calls: list = ()            # of the swept step
+    local: dict = None          # call: the local faults that are possible
     outcome: dict = None        # after it
     injected: bool = False
 
@@ -64,6 +66,8 @@ class Trial:
                     yield from self.disturb(step)
                     return
                 world.faults.background = "background" in step.sweep
+                if "local" in step.sweep:
+                    self.result.local = world.faults.possible = {}
                 world.faults.watch()
             yield from self.steps.perform(step.words)
             yield from self.steps.settle()
@@ -86,16 +90,17 @@ class Trial:
             self.check_goal(step, "it reports success")
         yield from steps.settle()
         world.faults.heal()
+        yield world.faults.local_have_ended
         yield from steps.settle()
         if "-stop-postponed-" in world.cib.text() or (
-                self.fault[0] == "outage" and
+                (self.fault[0] == "outage" or is_local(self.fault[0])) and
                 any(event.startswith("start of") for event in world.events)):
             yield from self.after_outage()
-        self.check_promises(step.sweep)
+        self.check_promises(step)
         if not succeeded or oracle.outcome(world) != self.goal:
             yield from self.retry(step.words if is_command else None)
         self.check_goal(step, "after the retry")
-        self.check_promises(step.sweep)
+        self.check_promises(step)
         oracle.check_no_leftovers(world)
 
     def crm_resource(self, option):
@@ -131,12 +136,18 @@ class Trial:
             raise Failure(f"{when}: the VMs are {outcome}, not {self.goal}"
                           f"; {' '.join(self.steps.output.split())}")
 
-    def check_promises(self, promises):
-        events = self.world.events
+    def check_promises(self, step):
+        """A local fault costs nothing that the step itself does not."""
+        events, promises = self.world.events, step.sweep
+        harms = [word for word in ("boots", "loses", "shuts")
+                 if "memory" in promises or (
+                     is_local(self.fault[0]) and
+                     word not in " ".join(step.events))]
         for event in events:
-            if "memory" in promises and re.search("boots|loses|shuts", event):
+            if set(harms) & set(event.split()):
                 raise Failure(f"the guest's memory is lost: {events}")
-            if "fencing" not in promises and "fenced" in event:
+            if "fenced" in event and event not in step.events and (
+                    "fencing" not in promises or is_local(self.fault[0])):
                 raise Failure(f"a node is fenced: {events}")
         for name in self.world.vms:
             if "running" in promises and not self.world.guest(name).place():

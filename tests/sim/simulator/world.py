@@ -2,7 +2,6 @@
 # Copyright (C) 2026 the quickmig authors
 """One cluster: it connects the parts, and routes each call to its service."""
 import collections
-import ctypes
 import inspect
 import os
 import time
@@ -17,18 +16,14 @@ from .excuses import Excuses
 from .faults import Faults, error_for
 from .guest import Guest
 from .inbox import Inbox
-from .kernel import DIR, SHARED, CallError, Failure, Kernel, libc
+from .kernel import (DIR, SHARED, CallError, Failure, Kernel, libc,
+                     mount_tmpfs)
 from .libvirt import Libvirt
+from .local import LocalFaults
 from .qemu import ERR_SYSTEM
 from .tools import Tools
 
 MNT_DETACH = 2
-
-
-def mount_tmpfs(path, options="mode=755", flags=0):
-    if libc.mount(b"sim", path.encode(), b"tmpfs", flags,
-                  options.encode()) != 0:
-        raise OSError(ctypes.get_errno(), f"cannot mount {path}")
 
 
 def until(condition):
@@ -78,6 +73,7 @@ class World:
         self.controller = Controller(self)
         self.tools = Tools(self)
         self.faults = Faults(self)
+        self.local = LocalFaults(self)
         self.availability = Availability(self)
         self.excuses = Excuses(self)
         self.inbox = Inbox(self)
@@ -112,6 +108,7 @@ class World:
     def add_node(self):
         node = nodes.Node(self.kernel, len(self.nodes) + 1)
         self.nodes[node.name] = node
+        self.local.add_node(node)
         self.libvirt[node.name] = Libvirt(self, node)
         self.cib.add("nodes", f"<node id='{node.id}' uname='{node.name}'/>")
         return node
@@ -158,6 +155,7 @@ class World:
             yield from self.faults.delay(call, mode)
             if mode == "fail":
                 raise error_for(call)
+            self.local.before(call)
             reply = self.dispatch(call)
             if inspect.isgenerator(reply):
                 reply = yield from reply
