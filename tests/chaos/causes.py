@@ -54,6 +54,13 @@ class Records(threading.Thread):
                 [*self.of[vm], Record(now, node, old, new, int(generation),
                                       cause)], key=lambda r: r.generation)
 
+    def runs_on(self, vm, node):
+        """For a VM whose last records are missing from the log."""
+        now = self.now()
+        with self.lock:
+            self.of[vm].append(self.of[vm][-1]._replace(
+                time=now, node=node, old="RUNNING", new="RUNNING", cause=""))
+
     def had_only_copy(self, vm, node, when, since=0):
         """Of the guest's memory, which it has got after since.  A committed
         image outlasts any node."""

@@ -51,7 +51,8 @@ class Machine:
 
 class ChaosLab(benchlab.Lab):
     def __init__(self, vms, keep, parent=None, direct=False, share=False,
-                 old=None):
+                 old=None, local=False):
+        self.local, self.mounts = local, []
         self.share, self.old = share, old
         self.direct = direct
         self.nodes = ["n1", "n2", "n3"]
@@ -76,8 +77,20 @@ class ChaosLab(benchlab.Lab):
         if self.keep:
             benchlab.say(f"lab kept: {self.dir}")
             return
+        if self.mounts:
+            subprocess.run(["umount", "--lazy", *self.mounts], check=False)
         subprocess.run([benchlab.LAB, "down", "--purge"], env=self.env,
                        check=False, capture_output=True)
+
+    def mount_disks(self):
+        """So that each node's /var and /var/log can be filled."""
+        for node in self.nodes:
+            for name in "var", "log":
+                path = self.dir / "nodes" / node / name
+                path.mkdir(parents=True)
+                subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=755",
+                                "tmpfs", path], check=True)
+                self.mounts.append(path)
 
     def bring_up(self, *options, auto_reboot=True):
         if not benchlab.DEST.is_dir():
@@ -89,6 +102,8 @@ class ChaosLab(benchlab.Lab):
                  *options)
 
     def set_up(self):
+        if self.local:
+            self.mount_disks()
         self.bring_up()
         if self.old:
             self.lab("install", "n2", self.old)

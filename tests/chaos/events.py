@@ -11,6 +11,7 @@ import threading
 import time
 
 import benchlab
+from means import Means
 
 PATIENCE = 4  # seconds to wait for a process that is to be killed
 # After these, the others cannot know what their node does.
@@ -18,7 +19,7 @@ HIDE_A_NODE = {"kill-corosync", "kill-pacemaker", "reboot-node", "freeze-node",
                "cut-cluster", "cut-all"}
 
 
-class Events:
+class Events(Means):
     def __init__(self, lab, round_, records, tell):
         self.lab = lab
         self.round = round_

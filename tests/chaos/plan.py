@@ -177,6 +177,26 @@ SHARE_FAULTS = {
         "seconds": r.choice((2, 5)), "for": 8000}),
 }
 
+# With --local, each round has one or two of these as well.
+PROCESS_FAULTS = {
+    "kill-helper": (4, "a single helper, during an action", lambda r: {
+        "node": anywhere(r), "what": r.choice(("io", "any")),
+        "pick": r.randrange(100), "after": ms(r, 10, 1500)}),
+    "exhaust": (2, "quickmig's processes run out of descriptors", lambda r: {
+        "node": anywhere(r), "spare": r.choice((0, 1, 3, 8)),
+        "for": ms(r, 500, 15000)}),
+}
+# They come without disturbances: no daemon could start, and the records
+# that excuse a boot are read from the log.
+FILE_FAULTS = {
+    "fill": (5, "/run, /var or /var/log is full", lambda r: {
+        "node": anywhere(r), "what": r.choice(("run", "run", "var", "log")),
+        "for": ms(r, 500, 15000)}),
+    "write-protect": (4, "the same are read-only", lambda r: {
+        "node": anywhere(r), "what": r.choice(("run", "run", "var", "log")),
+        "for": ms(r, 500, 15000)}),
+}
+
 # These take a node out of the cluster, or may: two at a time would leave one
 # node without quorum, and prove only that it then does nothing.
 LOSES_NODE = {"kill-corosync", "kill-node", "kill-others", "power-cut",
@@ -207,7 +227,21 @@ def make_setting(seed, number):
                    rng.choice((-7200, -90, 90, 7200)))
 
 
-def make_round(seed, number, vms, share=False):
+def with_local_faults(rng, steps):
+    table = PROCESS_FAULTS
+    if steps[0].kind in ACTIONS and rng.random() < 0.7:
+        steps, table = steps[:1], PROCESS_FAULTS | FILE_FAULTS
+    for _ in range(rng.choice((1, 2))):
+        kind, args = choose(rng, table, {s.kind for s in steps} - {
+            "kill-helper"})
+        if args["node"] == "to":
+            args["node"] = steps[0].args.get("to", "x")
+        at = 0 if kind == "kill-helper" else ms(rng, 10, 3000)
+        steps = [*steps, Step(at, kind, args)]
+    return steps
+
+
+def make_round(seed, number, vms, share=False, local=False):
     """Of one round: it does not depend on those before it."""
     rng = random.Random(f"{seed}/{number}")
     vm = rng.choice(vms)
@@ -233,6 +267,9 @@ def make_round(seed, number, vms, share=False):
         steps.append(Step(at, kind, args))
     if rng.random() < 1 / 6:
         steps.append(Step(ms(rng, 10, 5000), *choose(rng, LONG_FAULTS)))
+    if local:
+        steps = with_local_faults(random.Random(f"{seed}/{number}/local"),
+                                  steps)
     steps.sort(key=lambda s: s.at)
     return Round(number, vm, steps, make_setting(seed, number))
 

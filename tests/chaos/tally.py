@@ -66,7 +66,8 @@ class Run:
 def event_table(kinds, recovery):
     return [EVENTS, *(f"| {kind} | {kinds[kind]} | {recovery[kind]:.0f} s |"
                       for kind in [*plan.ACTIONS, *plan.DISTURBANCES,
-                                   *plan.LONG_FAULTS, *plan.SHARE_FAULTS]
+                                   *plan.LONG_FAULTS, *plan.SHARE_FAULTS,
+                                   *plan.PROCESS_FAULTS, *plan.FILE_FAULTS]
                       if kinds[kind])]
 
 

@@ -10,14 +10,16 @@
 #
 # With --all, also two rounds in which a stop has to wait for its storage (the
 # iSCSI target restarts while two nodes are off; a gate dies twice), the first
-# rounds with direct migration, and two minutes of another seed.
+# rounds with direct migration, faults of the nodes' own means, and two minutes
+# of another seed.
 set -euo pipefail
 chaos=$(dirname "$0")/../chaos/run
 "$chaos" --seed 5 --only 2,3,5,6 --minutes 60 --share
 # shellcheck source=tests/lab/checks.sh
 . "$(dirname "$0")/../lab/checks.sh"
-wants_all "four VMs" direct "random rounds" || exit 0
+wants_all "four VMs" direct "local faults" "random rounds" || exit 0
 "$chaos" --seed 20261218 --vms 4 --only 6
 "$chaos" --seed 90210 --vms 4 --only 12
 "$chaos" --seed 5 --only 3,5,6 --minutes 60 --direct
+"$chaos" --seed 11 --only 2-5 --minutes 60 --local
 exec "$chaos" --minutes 2 --seed "${1:-3}"

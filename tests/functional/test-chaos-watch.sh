@@ -97,6 +97,9 @@ text = "\n".join(story)
 for kind in [*plan.ACTIONS, *plan.DISTURBANCES, *plan.LONG_FAULTS,
              "balanced placement", "clock of"]:
     assert f" {kind}" in text, kind
+text = "\n".join(str(plan.make_round(7, n, vms, local=True)) for n in range(1, 50))
+for kind in [*plan.PROCESS_FAULTS, *plan.FILE_FAULTS]:
+    assert f" {kind} " in text, kind
 
 
 def records(*changes):
