@@ -47,6 +47,9 @@ answer(const qm_discovery *d, const qm_discovered_vm *v)
 {
     if (v->report != NULL)
         return v->report->target->resource;
+    QM_EACH_IN (const qm_vd, vd, d->virtual_domains)
+        if (qm__same(vd->vm, v->domain->name))
+            return "no: VirtualDomain";
     if (v->hardware == NULL)
         return "?";
     switch (qm__hardware_worst(v->hardware)) {
@@ -141,6 +144,23 @@ print_hypervisor(const qm_discovery *d, const qm_hypervisor *h, GString *out)
 }
 
 static void
+print_virtual_domains(const qm_discovery *d, GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new("RESOURCE|VM|STATE|NODE|CONFIG");
+
+    if (d->virtual_domains == NULL || d->virtual_domains->len == 0)
+        return;
+    QM_EACH_IN (const qm_vd, vd, d->virtual_domains)
+        cli_table_row(t, vd->id, vd->vm != NULL ? vd->vm : "?",
+                      vd->node != NULL ? "running" : "off",
+                      vd->node != NULL ? vd->node : "-",
+                      vd->config != NULL ? vd->config : "-", NULL);
+    g_string_append(out, "\nThe cluster's VirtualDomain resources, which "
+                         "quickmig protect --all converts:\n");
+    cli_table_print(t, out);
+}
+
+static void
 print_text(const qm_discovery *d, GString *out)
 {
     for (guint i = 0; i < d->hypervisors->len; i++) {
@@ -148,6 +168,7 @@ print_text(const qm_discovery *d, GString *out)
             g_string_append_c(out, '\n');
         print_hypervisor(d, d->hypervisors->pdata[i], out);
     }
+    print_virtual_domains(d, out);
     if (d->reports == NULL)
         cli_warn("which VMs are protected is not known: %s",
                  d->cluster->message);
@@ -263,6 +284,16 @@ print_json(const qm_discovery *d, JsonBuilder *b)
     cli_json_array(b, "hypervisors");
     for (guint i = 0; i < d->hypervisors->len; i++)
         json_hypervisor(b, d, d->hypervisors->pdata[i]);
+    json_builder_end_array(b);
+    cli_json_array(b, "virtual_domains");
+    QM_EACH_IN (const qm_vd, vd, d->virtual_domains) {
+        json_builder_begin_object(b);
+        cli_json_string(b, "resource", vd->id);
+        cli_json_string(b, "vm", vd->vm);
+        cli_json_string(b, "node", vd->node);
+        cli_json_string(b, "config", vd->config);
+        json_builder_end_object(b);
+    }
     json_builder_end_array(b);
 }
 

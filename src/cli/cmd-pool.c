@@ -246,6 +246,8 @@ print_item(const cli_options *o, const qm_protect_item *item, GString *out)
                                item->vm, item->node);
     else
         g_string_append_printf(out, "%s is protected; it is off\n", item->vm);
+    for (char **step = item->steps; step != NULL && *step != NULL; step++)
+        g_string_append_printf(out, "  %s\n", *step);
 }
 
 bool
@@ -265,6 +267,7 @@ cli_protected_print(const cli_options *o, const GPtrArray *items,
         cli_json_string(out->json, "vault", item->vault);
         cli_json_string(out->json, "node", item->node);
         cli_json_string(out->json, "reason", item->reason);
+        cli_json_list(out->json, "steps", item->steps);
         cli_handover_json(out->json, &item->handover);
         json_builder_end_object(out->json);
     }

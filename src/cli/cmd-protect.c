@@ -30,14 +30,12 @@ print_change(const qm_protected *p, GString *out)
     g_string_append_printf(
         out,
         "\nResource %s changes in place, so that its group, constraints, "
-        "tickets, priority\nand other meta attributes stay:\n"
+        "tickets, operations\nand meta attributes stay:\n"
         "- %s config=%s\n"
         "+ ocf:quickmig:VirtualMachine vault=%s\n"
         "What only the old one knows is kept in the template before-%s;\n"
         "quickmig unprotect %s makes it that again.\n",
         id, agent, p->replaced_config, p->vault, id, id);
-    for (char **pair = p->parameters; pair != NULL && *pair != NULL; pair += 2)
-        g_string_append_printf(out, "It gets %s=%s\n", pair[0], pair[1]);
 }
 
 static void
@@ -65,12 +63,15 @@ print_text(const qm_protected *p, GString *out)
     cli_handover_print(name, &p->handover, false, out);
     if (p->steps != NULL)
         print_dry_run(p, out);
-    else if (p->off)
+    else if (p->stopped)
         g_string_append_printf(out,
-                               "%s is protected; it is stopped: crm_resource "
-                               "--resource %s --meta --delete-parameter "
-                               "target-role\n",
+                               "%s is protected; it was running, and is "
+                               "stopped now: quickmig start %s\n",
                                name, p->resource);
+    else if (p->off)
+        g_string_append_printf(
+            out, "%s is protected; it is stopped: quickmig start %s\n", name,
+            p->resource);
     else if (p->node == NULL)
         g_string_append_printf(out, "%s is protected; it is off\n", name);
     else
@@ -92,6 +93,9 @@ print_json(const qm_protected *p, JsonBuilder *b)
     cli_json_string(b, "node", p->node);
     cli_handover_json(b, &p->handover);
     if (!p->completed) {
+        cli_json_bool(b, "started", p->started);
+        cli_json_bool(b, "stopped", p->stopped);
+        cli_json_list(b, "steps", p->steps);
         cli_json_bool(b, "node_daemon_added", p->daemon_added);
         cli_json_number(b, "memory", p->memory);
         cli_json_number(b, "vcpus", p->vcpus);

@@ -22,6 +22,12 @@ cli_remove(const cli_options *o, cli_output *out, GError **error)
         cli_json_list(out->json, "disks", r.disks);
         return true;
     }
+    if (r.vault_only) {
+        g_string_append_printf(out->text, "The vault of %s is %s: %s\n",
+                               r.info.name,
+                               r.vault_is_lun ? "erased" : "removed", r.vault);
+        return true;
+    }
     g_string_append_printf(
         out->text, "%s is removed. These are left, and no longer used:\n",
         r.info.name);

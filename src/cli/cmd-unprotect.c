@@ -31,8 +31,9 @@ print_plan(const cli_options *o, const qm_unprotected *r, GString *out)
                            r->vm, fate(o, r));
     if (r->config != NULL)
         g_string_append_printf(out,
-                               "resource %s use ocf:heartbeat:VirtualDomain "
-                               "again, with config=%s.\n",
+                               "resource %s use VirtualDomain "
+                               "again.  Its current definition would replace "
+                               "%s on all nodes.\n",
                                r->resource, r->config);
     else
         g_string_append_printf(
@@ -60,6 +61,15 @@ print_text(const cli_options *o, const qm_unprotected *r, GString *out)
             "Its vault stays, and is not needed any more: %s\n",
             r->vm, r->config != NULL ? "VirtualDomain" : "libvirt", r->node,
             r->started ? ", and runs" : "", r->vault);
+    if (r->config != NULL && !o->dry_run)
+        g_string_append_printf(out, "%s has its current definition.\n",
+                               r->config);
+    if (r->leftovers != NULL)
+        g_string_append(out,
+                        "That was the last protected VM.  To remove the "
+                        "rest, run this, and then uninstall the package:\n");
+    for (char **line = r->leftovers; line != NULL && *line != NULL; line++)
+        g_string_append_printf(out, "  %s\n", *line);
 }
 
 static void
@@ -78,6 +88,7 @@ print_json(const cli_options *o, const qm_unprotected *r, JsonBuilder *b)
     cli_handover_json(b, &r->handover);
     cli_json_list(b, "constraints", r->constraints);
     cli_json_list(b, "storage", r->storage);
+    cli_json_list(b, "leftovers", r->leftovers);
 }
 
 bool

@@ -454,7 +454,7 @@ const cli_command cli_commands[] = {
          FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED, CLI_OPT_YES,
          CLI_TEXT("pool", pool, "POOL", "the vault pool, if there are several"),
          CLI_OPTION("all", 'a', NONE, all, NULL,
-                    "protect every suitable VM of this host"),
+                    "all VirtualDomain resources, and this host's VMs"),
          CLI_TEXT("health-check", health_check, "MODE",
                   "if the guest hangs: report (default), restart, off"),
          CLI_TEXT("migration-uri", migration_uri, "URI",
@@ -466,7 +466,8 @@ const cli_command cli_commands[] = {
     {"unprotect", "VM", "Return a VM to libvirt",
      "Removes its resource and constraints, releases its LUNs, and defines\n"
      "it in libvirt. A running guest keeps its memory, unless --restart is\n"
-     "given. It stays on its node; a VM that is off is defined on this one.",
+     "given. It stays on its node; a VM that is off is defined on this one.\n"
+     "A VM that came from VirtualDomain returns to that agent instead.",
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, RESTART, STOPPED, DRY_RUN,
                  CLI_OPT_JSON),

@@ -5,19 +5,29 @@
  */
 #include "config.h"
 #include "doctor.h"
+#include "ops/resource/virtual-domain.h"
 
 static void
 find_orphans(cli_examination *x, const qm_pool_report *pool)
 {
-    QM_EACH_IN (const qm_vm_report, vault, pool->orphans)
-        if (vault->error == NULL && !qm__is_unprotected(&vault->record))
-            cli_find(
-                x, vault->record.state == QM_STATE_OFF ? CLI_INFO : CLI_WARNING,
-                vault->info.name,
-                g_strdup_printf("its vault %s says %s, but it has no resource",
-                                vault->target->vault,
-                                qm_state_name(vault->record.state)),
-                g_strdup_printf("quickmig pool recover %s", pool->name));
+    QM_EACH_IN (const qm_vm_report, vault, pool->orphans) {
+        g_autoptr(qm_vd) vd = NULL;
+
+        if (vault->error != NULL || qm__is_unprotected(&vault->record))
+            continue;
+        vd = qm__vd_find(x->patient->cib, vault->info.name, qm__vd_name_of);
+        cli_find(x,
+                 vault->record.state == QM_STATE_OFF ? CLI_INFO : CLI_WARNING,
+                 vault->info.name,
+                 g_strdup_printf("its vault %s says %s, but %s",
+                                 vault->target->vault,
+                                 qm_state_name(vault->record.state),
+                                 vd != NULL ? "its conversion is incomplete"
+                                            : "it has no resource"),
+                 vd != NULL
+                     ? g_strdup_printf("quickmig protect %s", vd->id)
+                     : g_strdup_printf("quickmig pool recover %s", pool->name));
+    }
 }
 
 void

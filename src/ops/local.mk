@@ -202,6 +202,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/plan/planning.h \
 	src/ops/plan/reboots.c \
 	src/ops/plan/reboots.h \
+	src/ops/protect/convert.c \
+	src/ops/protect/convert.h \
 	src/ops/protect/interrupted.c \
 	src/ops/protect/interrupted.h \
 	src/ops/protect/new-qemu.c \
@@ -262,6 +264,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/status/vm-details.h \
 	src/ops/status/watch.c \
 	src/ops/status/watch.h \
+	src/ops/unprotect/config-file.c \
+	src/ops/unprotect/config-file.h \
+	src/ops/unprotect/leftovers.c \
+	src/ops/unprotect/leftovers.h \
 	src/ops/unprotect/release-disks.c \
 	src/ops/unprotect/release-disks.h \
 	src/ops/unprotect/remove.c \

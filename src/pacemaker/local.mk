@@ -38,6 +38,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/drain-record.h \
 	src/pacemaker/edit/agent-swap.c \
 	src/pacemaker/edit/agent-swap.h \
+	src/pacemaker/edit/inherit.c \
+	src/pacemaker/edit/inherit.h \
 	src/pacemaker/edit/draft.c \
 	src/pacemaker/edit/draft.h \
 	src/pacemaker/edit/elements.c \

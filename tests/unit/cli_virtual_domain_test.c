@@ -14,6 +14,7 @@
 #include "ops/resource/virtual-domain.h"
 #include "pacemaker/edit/elements.h"
 #include "models.h"
+#include "base/strv.h"
 #include "base/xml-walk.h"
 
 #define VM                                                                     \
@@ -130,9 +131,6 @@ and_back(void **state)
     assert_false(qm__vd_restore(doc, "vm-web", NULL));
     replace(doc);
     assert_true(qm__vd_restore(doc, "vm-web", NULL));
-    /* What was added for quickmig alone, and does no harm, may stay. */
-    qm__walk_drop(qm__walk_child(qm__walk_find(cib, "primitive", "vm-web"),
-                                 "utilization"));
     for (size_t i = 0; i < G_N_ELEMENTS(same); i++) {
         xmlNode *a = cib, *b = old;
         g_autofree char *now = NULL, *was = NULL;
@@ -165,6 +163,184 @@ back_from_indented_cib(void **state)
         xmlChildElementCount(qm__walk_find(cib, "meta_attributes", "m")), 2);
 }
 
+/* --- what the site has set ----------------------------------------------- */
+
+#define PAIR(id, name, value)                                                  \
+    "<nvpair id='" id "' name='" name "' value='" value "'/>"
+#define SET(kind, id, pairs) "<" kind " id='" id "'>" pairs "</" kind ">"
+#define META(id, pairs)      SET("meta_attributes", id, pairs)
+#define OPS(ops)             "<operations>" ops "</operations>"
+#define OP(id, name, rest)   "<op id='" id "' name='" name "' " rest "/>"
+#define AGENT                "class='ocf' provider='heartbeat' type='VirtualDomain'"
+#define FOR_AGENT(type)                                                        \
+    "<rule id='r' score='INFINITY'><rsc_expression id='e' type='" type         \
+    "'/></rule>"
+#define PLAIN(inside) "<primitive id='vm' " AGENT ">" inside "</primitive>"
+#define DERIVED(shared, own)                                                   \
+    "<template id='t' " AGENT ">" shared "</template>"                         \
+    "<primitive id='vm' template='t'>" own "</primitive>"
+
+typedef struct {
+    const char *resources, *rest; /* of the configuration */
+    const char *expected;         /* part of the summary after the conversion */
+} site;
+
+static const site sites[] = {
+    {PLAIN(""), "",
+     "migrate=true sticky=200 memory=1024 start=180 stop=300 monitor=30"},
+    {PLAIN(OPS(OP("a", "stop", "interval='0' timeout='900s'")
+                   OP("b", "start", "interval='0' timeout='40s'"))),
+     "", "start=40 stop=900"},
+    {PLAIN(OPS(OP("a", "stop", "interval='0' on-fail='block'"))), "",
+     "stop=300"},
+    {PLAIN(META("m", PAIR("a", "allow-migrate", "false")
+                         PAIR("b", "resource-stickiness", "0"))),
+     "", "migrate=false sticky=0"},
+    {"<group id='g'>" META("m", PAIR("b", "resource-stickiness", "5"))
+         PLAIN("") "</group>",
+     "", "sticky=5"},
+    {PLAIN(""),
+     "<rsc_defaults>" META(
+         "m", PAIR("a", "allow-migrate", "false")
+                  PAIR("b", "resource-stickiness", "0")) "</rsc_defaults>",
+     "migrate=false sticky=0"},
+    {PLAIN(""),
+     "<op_defaults>" META("m", PAIR("a", "timeout", "10min")) "</op_defaults>",
+     "start=600 stop=600 monitor=600"},
+    {PLAIN(""),
+     "<op_defaults>" META("m", FOR_AGENT("VirtualDomain") PAIR(
+                                   "a", "timeout", "700")) "</op_defaults>",
+     "start=700 stop=700"},
+    {PLAIN(""),
+     "<op_defaults>" META("m", FOR_AGENT("IPaddr2")
+                                   PAIR("a", "timeout", "5")) "</op_defaults>",
+     "start=180 stop=300"},
+    {PLAIN(""),
+     "<rsc_defaults>" META(
+         "m", FOR_AGENT("VirtualDomain")
+                  PAIR("b", "resource-stickiness", "9")) "</rsc_defaults>",
+     "sticky=9"},
+    {PLAIN(""),
+     "<crm_config>" SET("cluster_property_set", "o",
+                        PAIR("a", "placement-strategy", "balanced")
+                            PAIR("b", "load-threshold", "90%")) "</crm_config>",
+     "memory=- "},
+    {DERIVED(META("m", PAIR("a", "allow-migrate", "false")
+                           PAIR("b", "resource-stickiness", "3"))
+                 SET("utilization", "u", PAIR("c", "memory", "7"))
+                     OPS(OP("d", "stop", "interval='0' timeout='900s'")
+                             OP("e", "start", "interval='0' timeout='800s'")),
+             META("n", PAIR("f", "resource-stickiness", "4"))
+                 OPS(OP("g", "start", "interval='0' timeout='500s'"))),
+     "", "migrate=false sticky=4 memory=7 start=500 stop=900"},
+    {DERIVED("", "") "<primitive id='other' template='t'/>", "", "start=180"},
+    {"<primitive id='other' " AGENT "><operations id='all'>" OP(
+         "a", "stop",
+         "interval='0' timeout='900s'") "</operations>"
+                                        "<instance_attributes "
+                                        "id-ref='i'/></primitive>" PLAIN(
+                                            SET("instance_attributes", "i",
+                                                PAIR("b", "force_stop",
+                                                     "1")) "<operations "
+                                                           "id-ref='all'/>"),
+     "", "stop=900"},
+};
+
+static char *
+summarize(const qm_cib *cib)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, "vm");
+    const char *memory = qm__rsc_utilization(r, "memory");
+    GString *text = g_string_new(NULL);
+
+    g_string_printf(text, "migrate=%s sticky=%s memory=%s",
+                    qm__cib_meta(cib, r, "allow-migrate"),
+                    qm__cib_meta(cib, r, "resource-stickiness"),
+                    memory != NULL ? memory : "-");
+    for (const char *const *op = QM_ARGV("start", "stop", "monitor");
+         *op != NULL; op++)
+        g_string_append_printf(
+            text, " %s=%d", *op,
+            (int) (qm__cib_op_timeout(cib, qm__rsc_op(r, *op)) / 1000));
+    return g_string_free(text, FALSE);
+}
+
+/* Whatever the order of attributes, or of a resource's children. */
+static char *
+facts(xmlNode *cib)
+{
+    g_autoptr(GPtrArray) lines = g_ptr_array_new_with_free_func(g_free);
+
+    qm__walk_drop(qm__walk_find(cib, "clone", QM_CLONE_ID));
+    for (xmlNode *n = cib; n != NULL; n = qm__walk_next(cib, n))
+        for (const xmlAttr *a = n->properties; a != NULL; a = a->next) {
+            g_autofree char *id = qm__walk_get(n, "id");
+            g_autofree char *value = qm__walk_get(n, (const char *) a->name);
+
+            g_ptr_array_add(lines, g_strjoin(" ", (char *) n->name,
+                                             id != NULL ? id : "", a->name,
+                                             value, NULL));
+        }
+    g_ptr_array_sort(lines, qm__strv_compare);
+    g_ptr_array_add(lines, NULL);
+    return g_strjoinv("\n", (char **) lines->pdata);
+}
+
+static void
+settings_stay(void **state)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(sites); i++) {
+        g_autofree char *text = g_strconcat(
+            "<cib><configuration><resources>", sites[i].resources,
+            "</resources><constraints>",
+            strstr(sites[i].resources, "<template") != NULL
+                ? "<rsc_location id='l' rsc='t' node='n1' score='5'/>"
+                : "",
+            "</constraints>", sites[i].rest, "</configuration></cib>", NULL);
+        const qm_cib *cib = cib_of(text), *converted;
+        g_autoptr(qm_draft) d = qm__draft_new(cib);
+        g_autofree char *was = facts(qm__draft_root(d)), *is = NULL,
+                        *got = NULL;
+        g_autoptr(qm_vm_config) plan = NULL;
+
+        assert_true(qm__vm_config_plan_for(cib, "vm", "/srv/v", NULL, 2,
+                                           UINT64_C(1) << 30, false, &plan,
+                                           NULL));
+        assert_true(qm__vd_replace(d, plan, NULL));
+        ids_are_unique(qm__edit_section(qm__draft_root(d), "resources"));
+        converted = keep_reachable(qm__draft_model(d));
+        got = summarize(converted);
+        if (strstr(got, sites[i].expected) == NULL)
+            fail_msg("site %zu: %s", i, got);
+        QM_EACH (c, converted->constraints)
+            if (qm__same(c->id, "l"))
+                assert_string_equal(c->rsc, converted->tags->id);
+        assert_true(qm__vd_restore(d, "vm", NULL));
+        is = facts(qm__draft_root(d));
+        assert_string_equal(is, was);
+    }
+}
+
+/* Nothing uses it any more, so the site may well delete it. */
+static void
+back_without_the_template(void **state)
+{
+    const qm_cib *cib = cib_of("<cib><configuration><resources>" DERIVED(
+        SET("instance_attributes", "i", PAIR("a", "config", "/a.xml")),
+        "") "</resources><constraints/></configuration></cib>");
+    g_autoptr(qm_draft) d = qm__draft_new(cib);
+    g_autoptr(qm_vm_config) plan = NULL;
+    g_autoptr(qm_vd) vd = NULL;
+
+    assert_true(qm__vm_config_plan_for(cib, "vm", "/srv/v", NULL, 1, 1, false,
+                                       &plan, NULL));
+    assert_true(qm__vd_replace(d, plan, NULL));
+    qm__walk_drop(qm__walk_find(qm__draft_root(d), "template", "t"));
+    assert_true(qm__vd_restore(d, "vm", NULL));
+    vd = qm__vd_find(keep_reachable(qm__draft_model(d)), "vm", NULL);
+    assert_string_equal(vd->config, "/a.xml");
+}
+
 int
 main(void)
 {
@@ -173,6 +349,8 @@ main(void)
         cmocka_unit_test(there),
         cmocka_unit_test(and_back),
         cmocka_unit_test(back_from_indented_cib),
+        cmocka_unit_test(settings_stay),
+        cmocka_unit_test(back_without_the_template),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -64,8 +64,6 @@ own_settings(void **state)
         {ONE("stateless", "false"), ""},
         {ONE("of_a_later_agent", "false"), "!of_a_later_agent=false"},
         {SET("<rule/>" PAIR("force_stop", "1")), "!force_stop=1"},
-        {"<operations><op name='stop' on-fail='block'/></operations>",
-         "!on-fail=block"},
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {

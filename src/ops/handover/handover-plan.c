@@ -100,7 +100,7 @@ qm__handover_plan_text(const qm_handover_plan *plan)
     if (plan->new_qemu == QM_NEW_QEMU_BY_SAVE)
         return g_strdup_printf(
             "pause the guest for about %s, to resume it in a new QEMU in which "
-            "I/O errors pause it; no other node is online for a migration",
+            "I/O errors pause it; it cannot migrate now",
             pause);
     if (plan->expected_pause_us == 0)
         return plan->in_place

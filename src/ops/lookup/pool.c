@@ -56,16 +56,23 @@ shares_mount(const qm_pool *pool, const char *path)
     return own != NULL && g_strcmp0(own, other) == 0;
 }
 
+bool
+qm__pools_share(const GPtrArray *pools, const char *path)
+{
+    QM_EACH_IN (const qm_pool, pool, pools)
+        if (shares_mount(pool, path))
+            return true;
+    return false;
+}
+
 void
 qm__pools_accept(qm_hardware *hardware, const GPtrArray *pools)
 {
-    for (guint i = hardware->obstacles->len; pools != NULL && i-- > 0;) {
+    for (guint i = hardware->obstacles->len; i-- > 0;) {
         const qm_obstacle *o = hardware->obstacles->pdata[i];
-        bool shared = false;
 
-        for (guint k = 0; o->path != NULL && k < pools->len; k++)
-            shared |= shares_mount(pools->pdata[k], o->path);
-        if (shared && o->kind == QM_OBSTACLE_DOUBT)
+        if (o->kind == QM_OBSTACLE_DOUBT && o->path != NULL &&
+            qm__pools_share(pools, o->path))
             g_ptr_array_remove_index(hardware->obstacles, i);
     }
 }

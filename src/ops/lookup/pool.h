@@ -55,6 +55,7 @@ bool qm__is_unprotected(const qm_record *record);
 /* Pure: was @a written after @b?  Both are of the same VM. */
 bool qm__record_is_later(const qm_record *a, const qm_record *b);
 /* Files on the mount of a pool are shared: adding the pool proved that. */
+bool qm__pools_share(const GPtrArray *pools, const char *path);
 void qm__pools_accept(qm_hardware *hardware, const GPtrArray *pools);
 
 /* @ret: GPtrArray of qm_pool_report. */

@@ -9,7 +9,10 @@
 #include "discover.h"
 #include "base/each.h"
 #include "ops/lookup/pool.h"
+#include "ops/remote/remote.h"
 #include "ops/resource/storage-deps.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/read-cache.h"
 
 #define LOCAL_URI "qemu:///system"
 
@@ -32,6 +35,7 @@ qm__discovery_clear(qm_discovery *d)
         g_ptr_array_unref(d->reports);
     g_clear_pointer(&d->carriers, g_ptr_array_unref);
     g_clear_pointer(&d->pools, g_ptr_array_unref);
+    g_clear_pointer(&d->virtual_domains, g_ptr_array_unref);
     g_clear_error(&d->cluster);
 }
 
@@ -50,10 +54,20 @@ read_hypervisor(const qm_op_context *ctx, const char *uri, qm_discovery *d)
 static void
 read_cluster(const qm_op_context *ctx, qm_discovery *d)
 {
+    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
+    g_autoptr(qm_cib) cib = NULL;
+
     if (!qm__vm_reports_all(ctx, &d->reports, &d->cluster))
         return;
-    d->carriers = qm__storage_resources(ctx);
-    (void) qm__pools_load(ctx, &d->pools, NULL); /* then files are in doubt */
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, &d->cluster)) {
+        g_clear_pointer(&d->reports, g_ptr_array_unref);
+        return;
+    }
+    d->carriers = qm__carriers(cib);
+    d->pools = qm__pools_of(cib);
+    d->virtual_domains = qm__vd_list(cib, qm__vd_name_of);
+    QM_EACH_IN (qm_vd, vd, d->virtual_domains)
+        vd->node = qm__active_node(ctx, vd->id);
     qm__vm_reports_read(ctx, d->reports);
 }
 

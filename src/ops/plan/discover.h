@@ -10,6 +10,7 @@
 #include "virt/inventory.h"
 #include "domain/hardware.h"
 #include "ops/lookup/vm-report.h"
+#include "ops/resource/virtual-domain.h"
 
 typedef struct {
     char *uri;
@@ -18,11 +19,12 @@ typedef struct {
 } qm_hypervisor;
 
 typedef struct {
-    GPtrArray *hypervisors; /* qm_hypervisor */
-    GPtrArray *reports;     /* qm_vm_report; NULL: see @cluster */
-    GError *cluster;        /* why the cluster cannot be read */
-    GPtrArray *carriers;    /* its storage resources; or NULL */
-    GPtrArray *pools;       /* its vault pools; or NULL */
+    GPtrArray *hypervisors;     /* qm_hypervisor */
+    GPtrArray *reports;         /* qm_vm_report; NULL: see @cluster */
+    GError *cluster;            /* why the cluster cannot be read */
+    GPtrArray *carriers;        /* its storage resources; or NULL */
+    GPtrArray *pools;           /* its vault pools; or NULL */
+    GPtrArray *virtual_domains; /* qm_vd, of all its nodes; with @reports */
 } qm_discovery;
 
 typedef struct {

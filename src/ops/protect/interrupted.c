@@ -169,7 +169,8 @@ repeat(const qm_op_context *ctx, const journal *j, GError **error)
                                         .force = j->force,
                                         .ignore_warnings = j->ignore_warnings,
                                         .restart = j->restart,
-                                        .stopped = j->stopped};
+                                        .stopped = j->stopped,
+                                        .approved = true};
     g_auto(qm_protect_result) result = {0};
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;

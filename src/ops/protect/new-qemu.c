@@ -70,7 +70,7 @@ qm__protect_plan_new_qemu(protection *p, GError **error)
     qm__handover_plan_new_qemu(
         p->ctx,
         &(qm_handover_guest){.vm = p->vm, .dom = p->dom, .rate = p->rate},
-        has_other_node(cib, p->self.name), &p->handover);
+        !p->stays_put && has_other_node(cib, p->self.name), &p->handover);
     return true;
 }
 
@@ -92,7 +92,7 @@ was_left_half_done(protection *p)
 
     if (!p->has_info || !qm__cib_load(qm__op_deadline(p->ctx), &cib, NULL) ||
         (r = qm__cib_primitive(cib, p->completed)) == NULL ||
-        !qm__cib_bool(qm__attr(r->meta, "allow-migrate"), false) ||
+        !qm__cib_bool(qm__cib_meta(cib, r, "allow-migrate"), false) ||
         !qm__vm_open(p->ctx->connect, p->info.uuid, qm__op_deadline(p->ctx),
                      &p->vm, NULL) ||
         !find_missing(p->ctx, p->vm, &missing, NULL) || missing == NULL)

@@ -11,6 +11,7 @@
 #include "ops/handover/firmware-transfer.h"
 #include "virt/vm-define.h"
 #include "pacemaker/cib.h"
+#include "convert.h"
 #include "protect-anywhere.h"
 #include "ops/lookup/remote-vault.h"
 
@@ -59,15 +60,25 @@ list_steps(const qm_protect_result *p)
         add(steps, "remove its definition from libvirt (virsh undefine "
                    "--keep-nvram --keep-tpm)");
     if (p->plan->properties != NULL)
-        add(steps, "let Pacemaker move and start several VMs at a time on busy "
-                   "nodes, too");
+        add(steps,
+            "let Pacemaker move and start several VMs at a time on busy "
+            "nodes, too (load-threshold=%s)",
+            QM_LOAD_THRESHOLD);
     if (p->plan->daemon)
         add(steps, "create the clone of the node daemon");
-    add(steps, "%s its resource, with timeouts for %s (%s)",
-        p->before != NULL ? "change" : "create",
-        p->rate > 0 ? speed : "100 MB/s",
-        p->rate > 0 ? "half of what was measured" : "nothing is measured yet");
+    if (p->before == NULL)
+        add(steps, "create its resource, with timeouts for %s (%s)",
+            p->rate > 0 ? speed : "100 MB/s",
+            p->rate > 0 ? "half of what was measured"
+                        : "nothing is measured yet");
+    for (char **change = p->changes; change != NULL && *change != NULL;
+         change++)
+        add(steps, "%s", *change);
     add_ties(steps, p->plan->ties);
+    if (qm__protect_boots(p))
+        add(steps, "start the VM, which is off now");
+    else if (p->request->stopped && (p->defined & QM_DEFINED_ACTIVE))
+        add(steps, "leave the VM stopped, which runs now");
     g_ptr_array_add(steps, NULL);
     return (GStrv) g_ptr_array_free(steps, FALSE);
 }
@@ -75,25 +86,26 @@ list_steps(const qm_protect_result *p)
 static void
 summarize(const qm_protect_result *p, qm_protected *ret)
 {
-    *ret = (qm_protected){.vm = g_strdup(p->dom->name),
-                          .resource = g_strdup(p->plan->id),
-                          .off = p->off,
-                          .handover = p->handover,
-                          .vault_existed = p->formatted,
-                          .daemon_added = p->plan->daemon,
-                          .memory = p->dom->memory,
-                          .rate = p->rate,
-                          .vcpus = p->dom->vcpus,
-                          .start_timeout = p->plan->start,
-                          .stop_timeout = p->plan->stop,
-                          .replaced_config = p->before != NULL
-                                                 ? g_strdup(p->before->config)
-                                                 : NULL,
-                          .parameters = g_strdupv(p->plan->chosen),
-                          .steps = p->request->dry_run ? list_steps(p) : NULL,
-                          .xml = qm__vm_config_xml(p->plan, false),
-                          .crm = qm__vm_config_crm(p->plan),
-                          .pcs = qm__vm_config_pcs(p->plan)};
+    *ret = (qm_protected){
+        .vm = g_strdup(p->dom->name),
+        .resource = g_strdup(p->plan->id),
+        .off = p->off,
+        .handover = p->handover,
+        .vault_existed = p->formatted,
+        .daemon_added = p->plan->daemon,
+        .memory = p->dom->memory,
+        .rate = p->rate,
+        .vcpus = p->dom->vcpus,
+        .start_timeout = p->plan->start,
+        .stop_timeout = p->plan->stop,
+        .replaced_config =
+            p->before != NULL ? g_strdup(p->before->config) : NULL,
+        .started = qm__protect_boots(p),
+        .stopped = p->request->stopped && (p->defined & QM_DEFINED_ACTIVE),
+        .steps = p->request->dry_run ? list_steps(p) : NULL,
+        .xml = qm__vm_config_xml(p->plan, false),
+        .crm = qm__vm_config_crm(p->plan),
+        .pcs = qm__vm_config_pcs(p->plan)};
     memcpy(ret->uuid, p->dom->uuid, QM_UUID_LEN);
     if (p->before != NULL && g_strcmp0(p->before->provider, "heartbeat") != 0)
         ret->replaced_provider = g_strdup(p->before->provider);
@@ -105,8 +117,10 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     g_auto(qm_protect_result) p = {0};
     qm_protected *ret = out;
 
-    if (!qm__op_protect(ctx, in, &p, error))
+    if (!qm__op_protect(ctx, in, &p, error)) {
+        ret->checked = p.checked;
         return false;
+    }
     if (p.completed == NULL) {
         summarize(&p, ret);
     } else {
@@ -149,7 +163,9 @@ const qm_remote_op qm__remote_protect = {
         QM_FIELD(PLAIN, qm_protected, stop_timeout),
         QM_FIELD(TEXT, qm_protected, replaced_config),
         QM_FIELD(TEXT, qm_protected, replaced_provider),
-        QM_FIELD(LIST, qm_protected, parameters),
+        QM_FIELD(PLAIN, qm_protected, checked),
+        QM_FIELD(PLAIN, qm_protected, started),
+        QM_FIELD(PLAIN, qm_protected, stopped),
         QM_FIELD(LIST, qm_protected, steps), QM_FIELD(TEXT, qm_protected, xml),
         QM_FIELD(TEXT, qm_protected, crm), QM_FIELD(TEXT, qm_protected, pcs)),
     .request_size = sizeof(qm_protect_request),
@@ -170,7 +186,7 @@ find_node(const qm_op_context *ctx, const qm_protect_request *request)
         return NULL;
     before = qm__vd_find(cib, request->vm, qm__vd_name_of);
     if (before != NULL)
-        return qm__active_node(ctx, before->id);
+        return qm__convert_node(ctx, cib, before);
     if (request->vault != NULL)
         away = qm__remote_vault_find(ctx, NULL, request->vault);
     return away != NULL && !away->cloned ? g_strdup(away->node) : NULL;

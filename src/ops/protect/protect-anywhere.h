@@ -16,12 +16,13 @@ typedef struct {
     char *resource, *vault;
     char *node;     /* where it runs; NULL: nowhere */
     bool completed; /* an interrupted run was finished; the rest is not set */
+    bool checked;   /* also on failure: all checks had passed */
+    bool started, stopped; /* the command changes whether it runs */
     bool off, vault_existed, daemon_added;
     uint64_t memory, rate;
     unsigned vcpus, start_timeout, stop_timeout;
     char *replaced_config;   /* of its VirtualDomain resource; NULL: none */
     char *replaced_provider; /* likewise; NULL: heartbeat */
-    GStrv parameters;        /* chosen for that resource: name, value, … */
     GStrv steps;             /* of a dry run */
     char *xml, *crm, *pcs;   /* its configuration */
     qm_handover_plan handover;

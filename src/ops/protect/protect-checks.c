@@ -10,6 +10,7 @@
 #include "ops/check/definition-check.h"
 #include "domain/edit/fit.h"
 #include "domain/edit/tpm.h"
+#include "convert.h"
 #include "new-qemu.h"
 #include "pacemaker/cib.h"
 #include "protect.h"
@@ -90,14 +91,12 @@ find_xml(protection *p, const char *name, GError **error)
     if (p->request->xml != NULL)
         return qm__op_load_xml(p->ctx, p->request->xml, &p->xml, &p->dom,
                                error);
-    if (read_libvirt_xml(p, name, &why))
-        return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+    if (!read_libvirt_xml(p, name, &why) &&
+        !g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
         return qm__propagate(error, &why);
-    if (p->before != NULL)
-        p->xml = qm__protect_find_xml(p->ctx, p->before,
-                                      p->url != NULL ? p->url->text : "", name);
-    if (p->xml != NULL)
+    if (p->before != NULL && !(p->defined & QM_DEFINED_ACTIVE))
+        return qm__convert_read_xml(p, error);
+    if (why == NULL)
         return true;
     if (p->url == NULL)
         return qm__propagate(error, &why);
@@ -290,6 +289,11 @@ make_plan(protection *p, GError **error)
 
     if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
         return false;
+    if (p->before != NULL) {
+        g_autoptr(qm_cib) whole = cib;
+
+        cib = qm__vd_flatten(whole, p->before->id);
+    }
     p->rate = qm__slowest_rate(cib);
     if (!(p->before != NULL
               ? qm__vm_config_plan_for(cib, p->before->id, p->url->text,
@@ -336,13 +340,33 @@ check_recovery(protection *p, GError **error)
                                &p->checks, error);
 }
 
+static bool
+check_as_listed(const protection *p, GError **error)
+{
+    bool runs = p->defined & QM_DEFINED_ACTIVE;
+
+    return !p->request->as_listed || runs != p->request->stopped ||
+           qm__refuse(error, "%s was %s meanwhile: repeat the command",
+                      p->dom->name, runs ? "started" : "shut down");
+}
+
+static bool
+complete_plan(protection *p, GError **error)
+{
+    qm__vm_config_set_rate(p->plan, p->rate);
+    QM_EACH_IN (const qm_disk_check, check, p->checks)
+        p->plan->unfenced |= check->unfenced;
+    return p->before == NULL || qm__convert_rehearse(p, error);
+}
+
 bool
 qm__protect_check(protection *p, GError **error)
 {
     if (p->request->recover)
-        return check_recovery(p, error);
-    return inspect(p, p->request->vm, error) &&
+        return check_recovery(p, error) && complete_plan(p, error);
+    return inspect(p, p->request->vm, error) && check_as_listed(p, error) &&
            qm__protect_choose_vault(p, error) && make_plan(p, error) &&
            check_libvirt(p, error) && check_storage(p, error) &&
-           plan_handover(p, error) && qm__protect_plan_new_qemu(p, error);
+           complete_plan(p, error) && plan_handover(p, error) &&
+           qm__protect_plan_new_qemu(p, error);
 }

@@ -10,6 +10,7 @@
 #include "engine/action/adopt.h"
 #include "engine/local.h"
 #include "pacemaker/cib.h"
+#include "protect-anywhere.h"
 #include "protect-many.h"
 #include "ops/batch.h"
 #include "virt/vm-define.h"
@@ -47,6 +48,7 @@ free_item(gpointer data)
     g_free(item->vault);
     g_free(item->node);
     g_free(item->reason);
+    g_strfreev(item->steps);
     g_free(item);
 }
 
@@ -64,17 +66,22 @@ add_item(GPtrArray *items, const char *vm, qm_protect_outcome outcome,
 }
 
 static void
+fail_item(qm_protect_item *item, const GError *why, bool checked)
+{
+    item->outcome = !checked && g_error_matches(why, QM_ERROR, QM_ERROR_REFUSED)
+                        ? QM_OUTCOME_SKIPPED
+                        : QM_OUTCOME_FAILED;
+    item->reason = g_strdup(why->message);
+}
+
+static void
 end_member(gpointer data)
 {
     g_autofree member *m = data;
     const qm_protect_result *p = &m->state;
 
     if (p->error != NULL) {
-        bool unsuitable = !m->request.recover && !p->checked &&
-                          g_error_matches(p->error, QM_ERROR, QM_ERROR_REFUSED);
-
-        m->item->outcome = unsuitable ? QM_OUTCOME_SKIPPED : QM_OUTCOME_FAILED;
-        m->item->reason = g_strdup(p->error->message);
+        fail_item(m->item, p->error, m->request.recover || p->checked);
     } else {
         m->item->vault = g_strdup(p->url->text);
         m->item->node = g_strdup(p->node);
@@ -225,12 +232,65 @@ list_orphans(const GPtrArray *pools, const char *only)
     return orphans;
 }
 
+/* --- the cluster's VirtualDomain resources ------------------------------- */
+
+static void
+convert(const qm_op_context *ctx, const qm_protect_request *request,
+        qm_protect_item *item)
+{
+    g_auto(qm_protected) done = {0};
+    g_autoptr(GError) why = NULL;
+
+    if (!request->dry_run) {
+        qm__op_begin_changes(ctx);
+        qm__op_progress(ctx, "Protecting %s", item->vm);
+    }
+    if (!qm__op_protect_anywhere(ctx, request, &done, &why)) {
+        fail_item(item, why, done.checked);
+        return;
+    }
+    if (done.vm != NULL) { /* this node may lack its file */
+        g_free(item->vm);
+        item->vm = g_steal_pointer(&done.vm);
+    }
+    item->vault = g_steal_pointer(&done.vault);
+    item->node = g_steal_pointer(&done.node);
+    item->steps = g_steal_pointer(&done.steps);
+    item->handover = done.handover;
+}
+
+/* One by one, each on its own node. */
+static void
+convert_each(const qm_op_context *ctx, const qm_protect_request *request,
+             const GPtrArray *resources, GPtrArray *items)
+{
+    QM_EACH_IN (const qm_vd, vd, resources) {
+        const char *vm = vd->vm != NULL ? vd->vm : vd->id;
+        qm_protect_request one = *request;
+
+        one.vm = vd->id;
+        if (qm__op_cancelled(ctx))
+            add_item(items, vm, QM_OUTCOME_FAILED, "interrupted");
+        else
+            convert(ctx, &one, add_item(items, vm, QM_OUTCOME_PROTECTED, NULL));
+    }
+}
+
+static bool
+has_item(const GPtrArray *items, const char *vm)
+{
+    QM_EACH_IN (const qm_protect_item, item, items)
+        if (strcmp(item->vm, vm) == 0)
+            return true;
+    return false;
+}
+
 /* --- all VMs of this host ------------------------------------------------ */
 
 /* libvirt may not have these any more. */
 static void
 add_interrupted(const qm_protect_request *request, const GPtrArray *pools,
-                GArray *requests)
+                const GPtrArray *done, GArray *requests)
 {
     g_autoptr(GPtrArray) orphans = list_orphans(pools, request->pool);
 
@@ -238,7 +298,7 @@ add_interrupted(const qm_protect_request *request, const GPtrArray *pools,
         qm_protect_request one = *request;
 
         one.vm = vault->info.name;
-        if (qm__adopt_image(vault->info.uuid) != 0 &&
+        if (qm__adopt_image(vault->info.uuid) != 0 && !has_item(done, one.vm) &&
             !is_listed(requests, one.vm))
             g_array_append_val(requests, one);
     }
@@ -259,7 +319,7 @@ is_managed(const qm_discovery *d, const qm_discovered_vm *vm)
 
 static void
 add_domains(const qm_protect_request *request, const qm_discovery *d,
-            GArray *requests)
+            const GPtrArray *done, GArray *requests)
 {
     const qm_hypervisor *host = d->hypervisors->pdata[0];
 
@@ -269,9 +329,11 @@ add_domains(const qm_protect_request *request, const qm_discovery *d,
 
         qm__discovery_vm(d, host, domain, &vm);
         qm__hardware_free(vm.hardware);
-        if (is_managed(d, &vm) || is_listed(requests, domain->name))
+        if (is_managed(d, &vm) || has_item(done, domain->name) ||
+            is_listed(requests, domain->name))
             continue;
         one.vm = domain->name;
+        one.as_listed = !request->stopped;
         one.stopped |= !domain->active;
         g_array_append_val(requests, one);
     }
@@ -302,8 +364,11 @@ qm__op_protect_all(const qm_op_context *ctx, const qm_protect_request *request,
         g_propagate_error(error, g_error_copy(why));
     } else {
         *ret = g_ptr_array_new_with_free_func(free_item);
-        add_interrupted(request, reports, requests);
-        add_domains(request, &d, requests);
+        if (d.virtual_domains->len > 0) /* other nodes change the CIB */
+            g_clear_pointer(&cache, qm__read_cache_end);
+        convert_each(ctx, request, d.virtual_domains, *ret);
+        add_interrupted(request, reports, *ret, requests);
+        add_domains(request, &d, *ret, requests);
         protect_each(ctx, requests, *ret);
     }
     qm__discovery_clear(&d);
@@ -321,11 +386,16 @@ is_same_vm(const qm_vm_report *a, const qm_vm_report *b)
 
 /* NULL: it should get a resource. */
 static const char *
-why_not(const qm_vm_report *vault, const GPtrArray *orphans,
+why_not(const qm_cib *cib, const qm_vm_report *vault, const GPtrArray *orphans,
         const GPtrArray *vms)
 {
+    g_autoptr(qm_vd) vd = qm__vd_find(cib, vault->info.name, qm__vd_name_of);
+
     if (qm__is_unprotected(&vault->record))
         return "it was returned to libvirt";
+    if (vd != NULL)
+        return "it has a VirtualDomain resource, which quickmig protect "
+               "converts";
     for (guint i = 0; i < vms->len; i++)
         if (is_same_vm(vault, vms->pdata[i]))
             return "it is protected, with another vault";
@@ -389,7 +459,7 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
     chosen = list_orphans(reports, pool);
     *ret = g_ptr_array_new_with_free_func(free_item);
     QM_EACH_IN (const qm_vm_report, vault, chosen) {
-        const char *reason = why_not(vault, all, vms);
+        const char *reason = why_not(cib, vault, all, vms);
 
         if (reason != NULL)
             add_item(*ret, vault->info.name, QM_OUTCOME_SKIPPED, reason)

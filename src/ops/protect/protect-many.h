@@ -21,10 +21,12 @@ typedef struct {
     char *vault;  /* NULL: none */
     char *node;   /* where it runs; NULL: nowhere, or not known */
     char *reason; /* unless it is protected */
+    GStrv steps;  /* of a conversion, in a dry run */
     qm_handover_plan handover;
 } qm_protect_item;
 
-/* Every unprotected VM of this host's libvirt; one that is off stays off.
+/* The cluster's VirtualDomain resources, and every other unprotected VM of this
+ * host's libvirt; one that is off stays off.
  * @request names no VM and no vault.  @ret: GPtrArray of qm_protect_item. */
 bool
 qm__op_protect_all(const qm_op_context *ctx, const qm_protect_request *request,

@@ -12,18 +12,41 @@
 #include "base/share-files.h"
 #include "base/timeouts.h"
 #include "pacemaker/placement.h"
-#include "ops/check/preflight.h"
 #include "engine/action/adopt.h"
 #include "ops/handover/firmware-transfer.h"
 #include "ops/handover/handover.h"
 #include "ops/cluster/resource-wait.h"
+#include "domain/edit/marks.h"
+#include "ops/lookup/resource-defaults.h"
+#include "pacemaker/read-cache.h"
 #include "protect-running.h"
 #include "ops/handover/snapshot-transfer.h"
 #include "ops/lookup/vm-report.h"
 
+#define MONITOR_POLL (300 * QM_MS)
+
 typedef qm_protect_result protection;
 
 /* --- before -------------------------------------------------------------- */
+
+/* Pacemaker lists a recurring monitor as pending until its first result. */
+bool
+qm__placement_after_monitor(const qm_op_context *ctx, const char *id,
+                            qm_placement *ret, GError **error)
+{
+    int64_t deadline =
+        qm__deadline_in(qm__move_time(ctx->move_timeout, 0, 0) * QM_S);
+
+    for (;;) {
+        if (!qm__placement_look(id, "", qm__op_deadline(ctx), ret, NULL, error))
+            return false;
+        if (!qm__same(ret->pending, "Monitoring") || qm__op_cancelled(ctx) ||
+            !qm__poll_again(MONITOR_POLL, deadline))
+            return true;
+        qm__placement_clear_look(ret);
+        qm__read_cache_flush();
+    }
+}
 
 bool
 qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
@@ -32,10 +55,8 @@ qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
     g_auto(qm_placement) at = {0};
 
     if (before->vm == NULL)
-        return qm__refuse(error, "%s has no parameter config of its own",
-                          before->id);
-    if (!qm__placement_look(before->id, node, qm__op_deadline(ctx), &at, NULL,
-                            error))
+        return qm__refuse(error, "%s has no parameter config", before->id);
+    if (!qm__placement_after_monitor(ctx, before->id, &at, error))
         return false;
     if (at.pending != NULL)
         return qm__refuse(error, "%s is busy: %s", before->id, at.pending);
@@ -58,28 +79,10 @@ qm__protect_was_interrupted(const qm_record *record, const uint8_t *uuid)
             qm__adopt_image(uuid) == record->image_id);
 }
 
-char *
-qm__protect_find_xml(const qm_op_context *ctx, const qm_vd *before,
-                     const char *vault, const char *name)
-{
-    g_autoptr(qm_vault) opened = NULL;
-    g_autoptr(qm_domxml) dom = NULL;
-    char *xml = NULL;
-    qm_record record;
-
-    if (qm__vault_open_at(ctx, vault, 0, &opened, NULL) &&
-        strcmp(qm_vault_get_info(opened)->name, name) == 0 &&
-        qm_vault_read_record(opened, &record, NULL) &&
-        record.state != QM_STATE_OFF && qm_vault_read_xml(opened, &xml, NULL))
-        return xml;
-    if (before != NULL && before->config != NULL)
-        (void) qm__op_load_xml(NULL, before->config, &xml, &dom, NULL);
-    return xml;
-}
-
 /* --- libvirt's definition ------------------------------------------------ */
 
-/* libvirt removes the file of a definition, which may be VirtualDomain's. */
+/* libvirt removes the file of a definition, which may be VirtualDomain's.  Its
+ * hook would refuse one that is marked as a working copy. */
 bool
 qm__protect_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
                      GError **error)
@@ -91,6 +94,12 @@ qm__protect_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
 
     if (config != NULL)
         (void) qm__file_load(config, &text, &length, NULL);
+    if (text != NULL && qm__mark_is_set(text, QM_MARK_COPY)) {
+        g_autofree char *marked = text;
+
+        text = qm__marks_strip(marked);
+        length = strlen(text);
+    }
     if (!qm__vm_undefine(vm, qm__op_deadline(ctx), error))
         return false;
     if (text != NULL && !qm__file_may_exist(config) &&
@@ -343,6 +352,22 @@ give_up(const protection *p, qm_handover_state guest)
     return false;
 }
 
+/* Until the hold, Pacemaker could start, stop or move the VM. */
+static bool
+check_unchanged(const protection *p, GError **error)
+{
+    unsigned now;
+
+    return p->resuming ||
+           (qm__protect_check_vd(p->ctx, p->before, p->self.name, error) &&
+            qm__vm_defined(p->vm, qm__op_deadline(p->ctx), &now, error) &&
+            (!((now ^ p->defined) & QM_DEFINED_ACTIVE) ||
+             qm__refuse(error,
+                        "%s was started or stopped meanwhile: repeat the "
+                        "command",
+                        p->dom->name)));
+}
+
 static bool
 convert_resource(protection *p, GError **error)
 {
@@ -353,8 +378,8 @@ convert_resource(protection *p, GError **error)
     if (!qm__resource_hold(p->ctx, id, qm__op_move_deadline(p->ctx), error))
         return give_up(p, guest);
     QM_CRASH_POINT("resource-held");
-    if (!shut_down(p, error) || !hand_in_firmware(p, error) ||
-        !take_guest(p, &guest, error))
+    if (!check_unchanged(p, error) || !shut_down(p, error) ||
+        !hand_in_firmware(p, error) || !take_guest(p, &guest, error))
         return give_up(p, guest);
     if (!replace_resource(p, &why) && !has_arrived(p, &why)) {
         (void) undo(p, &guest, why, error); /* it fails as this did */

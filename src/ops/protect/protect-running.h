@@ -8,19 +8,19 @@
  * is quickmig's.  Repeating the command finishes an interrupted run.
  */
 #include "ops/handover/handover.h"
+#include "pacemaker/placement.h"
 #include "protect.h"
 #include "virt/vm-define.h"
 
+/* As qm__placement_look(), once no monitor of resource @id is pending. */
+bool qm__placement_after_monitor(const qm_op_context *ctx, const char *id,
+                                 qm_placement *ret, GError **error);
 /* Is VirtualDomain's VM here, or nowhere?  REFUSED: it is elsewhere, or
  * something is done to it. */
 bool qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
                           const char *node, GError **error);
 /* Was a protect interrupted here?  @record: last owned by this node. */
 bool qm__protect_was_interrupted(const qm_record *record, const uint8_t *uuid);
-/* The XML of a VM that libvirt does not know here: VirtualDomain's, or that of
- * an interrupted protect.  NULL: there is none. */
-char *qm__protect_find_xml(const qm_op_context *ctx, const qm_vd *before,
-                           const char *vault, const char *name);
 
 /* Requires a prepared vault.  It converts a VirtualDomain resource, but creates
  * no new one.  An error names the guest's state. */

@@ -11,6 +11,7 @@
 #include "ops/check/attached-disks.h"
 #include "ops/handover/firmware-transfer.h"
 #include "ops/handover/handover.h"
+#include "convert.h"
 #include "interrupted.h"
 #include "ops/check/preflight.h"
 #include "previous-params.h"
@@ -44,6 +45,7 @@ qm__protect_result_clear(protection *p)
     qm__vm_config_free(p->plan);
     qm__vd_free(p->before);
     qm__image_key_free(p->key);
+    g_strfreev(p->changes);
     g_free(p->secret);
     g_free(p->node);
     g_free(p->completed);
@@ -223,7 +225,9 @@ hand_over(protection *p, GError **error)
     p->live = p->resuming ||
               ((p->defined & QM_DEFINED_ACTIVE) && !p->request->restart);
     p->staged = p->before == NULL;
-    if (p->live || p->before != NULL)
+    if (p->before != NULL)
+        return qm__protect_guest(p, error);
+    if (p->live)
         return qm__protect_journal_begin(p, &p->journal, error) &&
                qm__protect_guest(p, error);
     return shut_down(p, error) && import_firmware(p, error) &&
@@ -264,6 +268,13 @@ restore_params(const protection *p)
         qm__op_progress(p->ctx, "%s", line);
 }
 
+bool
+qm__protect_boots(const protection *p)
+{
+    return !(p->defined & QM_DEFINED_ACTIVE) && !p->request->stopped &&
+           !p->request->recover && !p->resuming && p->before == NULL;
+}
+
 static bool
 plan(protection *p, GError **error)
 {
@@ -282,13 +293,11 @@ plan(protection *p, GError **error)
     if (!qm__protect_check(p, error))
         return false;
     p->checked = true;
-    qm__vm_config_set_rate(p->plan, p->rate);
     timed->move_timeout = qm__move_time(asked, p->dom->memory, p->rate);
-    QM_EACH_IN (const qm_disk_check, check, p->checks)
-        p->plan->unfenced |= check->unfenced;
     if (p->reprotect)
         restore_params(p);
-    return request->dry_run || check_cluster(timed, error);
+    return (request->dry_run && p->before == NULL) ||
+           check_cluster(timed, error);
 }
 
 void
@@ -303,25 +312,53 @@ qm__protect_plan(const qm_op_context *ctx, const qm_protect_request *request,
     (void) plan(p, &p->error);
 }
 
-/* The VM may have moved while the question was open. */
+/* Whoever asks for --stopped may not know that it has been started. */
+static bool
+confirm_stop(const protection *p, GError **error)
+{
+    const qm_protect_request *r = p->request;
+    g_autofree char *question = NULL;
+
+    if (!r->stopped || r->approved || !(p->defined & QM_DEFINED_ACTIVE))
+        return true;
+    question = g_strdup_printf("%s is running.  Stop it, and leave it stopped?",
+                               p->dom->name);
+    return qm__op_confirm(p->ctx, question) == QM_ANSWER_YES ||
+           qm__refuse(error,
+                      "%s is running, and --stopped would stop it: leave that "
+                      "out, or confirm it with --yes",
+                      p->dom->name);
+}
+
 static bool
 confirm(const protection *p, GError **error)
 {
-    return !p->lapses || p->resuming || p->request->dry_run ||
-           (qm__op_may_discard(p->ctx, error,
-                               "Convert %s without these settings?",
-                               p->before->id) &&
-            qm__protect_check_vd(p->ctx, p->before, p->self.name, error));
+    return p->resuming ||
+           (confirm_stop(p, error) &&
+            (!p->lapses ||
+             qm__op_may_discard(p->ctx, error,
+                                "Convert %s without these settings?",
+                                p->before->id)));
 }
 
 void
 qm__protect_prepare(protection *p)
 {
-    bool dry_run = p->request->dry_run;
-
-    if (p->error == NULL && p->completed == NULL && confirm(p, &p->error) &&
-        !dry_run && make_vault(p, &p->error))
-        (void) hand_over(p, &p->error);
+    if (p->error != NULL || p->completed != NULL || p->request->dry_run ||
+        !confirm(p, &p->error))
+        return;
+    if (qm__protect_boots(p))
+        qm__op_progress(p->ctx,
+                        "%s is off, and will be started (--stopped leaves a VM "
+                        "off)",
+                        p->dom->name);
+    /* The journal's lock keeps another protect from using the vault. */
+    if (p->before != NULL &&
+        !qm__protect_journal_begin(p, &p->journal, &p->error))
+        return;
+    if (!(make_vault(p, &p->error) && hand_over(p, &p->error)) &&
+        p->before != NULL)
+        qm__convert_withdraw(p);
 }
 
 bool

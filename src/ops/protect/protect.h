@@ -30,6 +30,8 @@ typedef struct {
     bool ignore_warnings; /* only those about its devices */
     bool restart;         /* shut a running guest down instead of saving it */
     bool stopped;         /* do not start it */
+    bool as_listed; /* @stopped says whether it was off: it must still be */
+    bool approved;  /* @stopped may stop a running guest */
     bool recover; /* only recreate the resource of @vault, in whatever state */
     bool dry_run;
 } qm_protect_request;
@@ -64,6 +66,8 @@ typedef struct {
     qm_handover_plan handover;
     bool off;          /* it is not started */
     qm_vd *before;     /* its VirtualDomain resource; NULL: none */
+    GStrv changes;     /* to that resource and the rest of the CIB */
+    bool stays_put;    /* the site does not allow it to migrate */
     bool lapses;       /* some of that resource's settings are not translated */
     char *secret;      /* its image_secret, as far as it is chosen here */
     qm_image_key *key; /* of that secret; NULL: none */
@@ -94,6 +98,9 @@ void qm__protect_plan(const qm_op_context *ctx,
 void qm__protect_prepare(qm_protect_result *p);
 void qm__protect_commit(const GPtrArray *wave);
 void qm__protect_watch(const GPtrArray *wave);
+
+/* Does it start a VM that is off?  Once that is planned. */
+bool qm__protect_boots(const qm_protect_result *p);
 
 /* Sets @p->secret to the image_secret that the VM has had, if any. */
 bool qm__protect_find_secret(qm_protect_result *p, GError **error);

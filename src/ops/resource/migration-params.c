@@ -42,11 +42,10 @@ unsupported(const char *why, GError **error)
 static bool
 migrates(const virtual_domain *vd)
 {
-    const char *allowed = qm__attr(vd->resource->meta, "allow-migrate");
+    const char *allowed = qm__cib_meta(vd->cib, vd->resource, "allow-migrate");
 
-    if (allowed == NULL)
-        allowed =
-            qm__attr_unconditional(vd->cib->rsc_defaults, "allow-migrate");
+    if (allowed == NULL) /* a rule may name the agent */
+        allowed = qm__attr(vd->cib->rsc_defaults, "allow-migrate");
     return qm__cib_bool(allowed, false);
 }
 

@@ -133,8 +133,5 @@ qm__vd_translate(const qm_cib *cib, const char *id, const char *hypervisor,
                      !(qm__same(a->name, "hypervisor") &&
                        qm__same(a->value, hypervisor)))
                 translate(&t, a);
-    QM_EACH (op, resource != NULL ? resource->ops : NULL)
-        if (op->on_fail != NULL)
-            lapse(&t, "on-fail", op->on_fail, "the operations are replaced");
     return t.config;
 }

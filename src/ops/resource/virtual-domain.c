@@ -17,6 +17,7 @@ qm__vd_free(qm_vd *vd)
     g_free(vd->provider);
     g_free(vd->config);
     g_free(vd->vm);
+    g_free(vd->node);
     g_free(vd);
 }
 
@@ -26,7 +27,7 @@ qm__vd_param(const qm_cib_rsc *resource, const char *name)
     const char *value = NULL;
 
     for (; value == NULL && resource != NULL; resource = resource->parent)
-        value = qm__attr(resource->params, name);
+        value = qm__rsc_param(resource, name);
     return value != NULL && *value != '\0' ? value : NULL;
 }
 
@@ -60,7 +61,7 @@ read_vd(const qm_cib_rsc *resource, char *(*name_of)(const char *config))
 
     vd->id = g_strdup(resource->id);
     vd->provider = g_strdup(resource->provider);
-    vd->config = g_strdup(qm__attr(resource->params, "config"));
+    vd->config = g_strdup(qm__vd_param(resource, "config"));
     if (vd->config == NULL)
         return vd;
     vd->vm = name_of != NULL ? name_of(vd->config) : NULL;
@@ -69,19 +70,32 @@ read_vd(const qm_cib_rsc *resource, char *(*name_of)(const char *config))
     return vd;
 }
 
+GPtrArray *
+qm__vd_list(const qm_cib *cib, char *(*name_of)(const char *config))
+{
+    GPtrArray *all =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vd_free);
+
+    QM_EACH (n, cib->primitives)
+        if (qm__rsc_is_a(n, "ocf", NULL, "VirtualDomain"))
+            g_ptr_array_add(all, read_vd(n, name_of));
+    return all;
+}
+
+/* One resource may be called like the VM of another. */
 qm_vd *
 qm__vd_find(const qm_cib *cib, const char *name,
             char *(*name_of)(const char *config))
 {
-    QM_EACH (n, cib->primitives) {
-        g_autoptr(qm_vd) vd = NULL;
+    const qm_cib_rsc *r = qm__cib_primitive(cib, name);
+    g_autoptr(GPtrArray) all = NULL;
 
-        if (!qm__rsc_is_a(n, "ocf", NULL, "VirtualDomain"))
-            continue;
-        vd = read_vd(n, name_of);
-        if (strcmp(vd->id, name) == 0 || g_strcmp0(vd->vm, name) == 0)
-            return g_steal_pointer(&vd);
-    }
+    if (r != NULL && qm__rsc_is_a(r, "ocf", NULL, "VirtualDomain"))
+        return read_vd(r, name_of);
+    all = qm__vd_list(cib, name_of);
+    for (guint i = 0; i < all->len; i++)
+        if (qm__same(((const qm_vd *) all->pdata[i])->vm, name))
+            return g_ptr_array_steal_index(all, i);
     return NULL;
 }
 
@@ -90,8 +104,14 @@ qm__vd_before(const qm_cib *cib, const char *id)
 {
     g_autofree char *name = g_strconcat(QM_BEFORE_PREFIX, id, NULL);
     const qm_cib_rsc *r = g_hash_table_lookup(cib->resources, name);
+    const qm_cib_rsc *now = qm__cib_primitive(cib, id);
+    qm_cib_rsc was;
 
-    return r != NULL && r->kind == QM_RSC_TEMPLATE ? read_vd(r, NULL) : NULL;
+    if (r == NULL || r->kind != QM_RSC_TEMPLATE)
+        return NULL;
+    was = *r;
+    was.parent = now != NULL ? now->parent : NULL;
+    return read_vd(&was, NULL);
 }
 
 /* The constraints that protect has made go; those of moves and bans stay. */

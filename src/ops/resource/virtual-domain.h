@@ -17,13 +17,16 @@ typedef struct {
     char *provider; /* of the agent, which may be a copy of heartbeat's */
     char *config;   /* the domain XML, on every node */
     char *vm;       /* its name */
+    char *node;     /* where it runs, if its finder has looked; or NULL */
 } qm_vd;
 
-/* Its own or its group's; NULL: not set, or empty. */
+/* Its own, its template's or its group's; NULL: not set, or empty. */
 const char *qm__vd_param(const qm_cib_rsc *resource, const char *name);
 /* The name in the domain XML at @config; NULL: it cannot be read here. */
 char *qm__vd_name_of(const char *config);
 
+/* GPtrArray of qm_vd. */
+GPtrArray *qm__vd_list(const qm_cib *cib, char *(*name_of)(const char *config));
 /* The one that is called @name, or runs the VM of that name; NULL: none. */
 qm_vd *qm__vd_find(const qm_cib *cib, const char *name,
                    char *(*name_of)(const char *config));

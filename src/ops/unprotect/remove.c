@@ -15,7 +15,9 @@
 #include "base/url.h"
 #include "vault/vault-pool.h"
 #include "vault/vault-storage.h"
+#include "ops/lookup/pool.h"
 #include "ops/lookup/vm-report.h"
+#include "pacemaker/edit/agent-swap.h"
 #include "vault/vault-address.h"
 #include "ops/remote/holder.h"
 #include "ops/resource/resource-plan.h"
@@ -50,12 +52,16 @@ static bool
 find_constraints(const qm_op_context *ctx, const char *id, GStrv *ret,
                  GError **error)
 {
-    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_cib) cib = NULL, without = NULL;
+    g_autoptr(qm_draft) d = NULL;
     g_auto(GStrv) foreign = NULL;
 
     if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
-    qm__resource_constraints(cib, id, ret, &foreign);
+    d = qm__draft_new(cib);
+    qm__vd_forget(d, id);
+    without = qm__draft_model(d);
+    qm__resource_constraints(without, id, ret, &foreign);
     return foreign[0] == NULL ||
            qm__refuse(error,
                       "%s, which quickmig has not created, names resource %s: "
@@ -65,13 +71,16 @@ find_constraints(const qm_op_context *ctx, const char *id, GStrv *ret,
 
 static bool
 confirm(const qm_op_context *ctx, const char *name, const qm_record *record,
-        GError **error)
+        bool vault_only, GError **error)
 {
-    g_autofree char *question = g_strdup_printf(
-        "Remove %s, which is %s?  Its definition%s will be deleted; its disks "
-        "stay.",
-        name, qm_state_name(record->state),
-        record->state == QM_STATE_SAVED ? " and saved memory" : "");
+    g_autofree char *question =
+        vault_only
+            ? g_strdup_printf("Remove the vault that %s no longer uses?", name)
+            : g_strdup_printf(
+                  "Remove %s, which is %s?  Its definition%s will be "
+                  "deleted; its disks stay.",
+                  name, qm_state_name(record->state),
+                  record->state == QM_STATE_SAVED ? " and saved memory" : "");
     qm_answer answer = qm__op_confirm(ctx, question);
 
     return answer == QM_ANSWER_YES ||
@@ -85,8 +94,15 @@ remove_resource(const qm_op_context *ctx, const char *id, GStrv constraints,
                 qm_power_request power, GError **error)
 {
     g_auto(qm_power_result) off = {0};
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
 
-    return qm__op_power(ctx, &power, &off, error) &&
+    if (!qm__op_power(ctx, &power, &off, error) ||
+        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    d = qm__draft_new(cib);
+    qm__vd_forget(d, id);
+    return qm__draft_commit(d, error) &&
            qm__resource_delete(id, constraints, error);
 }
 
@@ -227,7 +243,7 @@ remove_vault(const qm_op_context *ctx, const qm_vm_ref *ref,
             "its vault is left (quickmig remove %s deletes it): ", ref->vault);
     ret->vault = g_strdup(ref->vault);
     ret->vault_is_lun = qm__vault_is_reserved(ref->vault);
-    ret->disks = list_disks(xml);
+    ret->disks = ret->vault_only ? g_new0(char *, 1) : list_disks(xml);
     return true;
 }
 
@@ -240,14 +256,18 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     g_autoptr(qm_vm_ref) ref = NULL;
     g_autoptr(qm_vault) vault = NULL;
     g_auto(GStrv) constraints = NULL;
+    qm_remove_result *ret = out;
     qm_record record;
 
     if (!find(ctx, request->vm, &ref, error) ||
         !qm__vm_ref_open(ctx, ref, 0, &vault, error) ||
         !qm_vault_read_record(vault, &record, error) ||
         (ref->resource != NULL &&
-         !find_constraints(ctx, ref->resource, &constraints, error)) ||
-        !confirm(ctx, qm_vault_get_info(vault)->name, &record, error))
+         !find_constraints(ctx, ref->resource, &constraints, error)))
+        return false;
+    ret->vault_only = ref->resource == NULL && qm__is_unprotected(&record);
+    if (!confirm(ctx, qm_vault_get_info(vault)->name, &record, ret->vault_only,
+                 error))
         return false;
     g_clear_pointer(&vault, qm_vault_close);
     power.action = request->force || record.state == QM_STATE_SAVED
@@ -255,7 +275,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
                        : QM_POWER_SHUTDOWN;
     return (ref->resource == NULL ||
             remove_resource(ctx, ref->resource, constraints, power, error)) &&
-           remove_vault(ctx, ref, out, error);
+           remove_vault(ctx, ref, ret, error);
 }
 
 const qm_remote_op qm__remote_remove = {
@@ -266,6 +286,7 @@ const qm_remote_op qm__remote_remove = {
     .result = QM_FIELDS(QM_FIELDS_INFO(qm_remove_result),
                         QM_FIELD(TEXT, qm_remove_result, vault),
                         QM_FIELD(PLAIN, qm_remove_result, vault_is_lun),
+                        QM_FIELD(PLAIN, qm_remove_result, vault_only),
                         QM_FIELD(LIST, qm_remove_result, disks)),
     .request_size = sizeof(qm_remove_request),
     .result_size = sizeof(qm_remove_result),

@@ -18,6 +18,7 @@ typedef struct {
     qm_vault_info info;
     char *vault;
     bool vault_is_lun; /* so it was only released */
+    bool vault_only;   /* the VM was unprotected, and lives on */
     GStrv disks;
 } qm_remove_result;
 

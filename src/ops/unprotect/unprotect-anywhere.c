@@ -5,6 +5,7 @@
 #include "base/each.h"
 #include "ops/resource/storage-deps.h"
 #include "ops/registry.h"
+#include "leftovers.h"
 #include "unprotect-running.h"
 
 /* Its constraints had Pacemaker stop the VM first. */
@@ -37,8 +38,10 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     if (!request->dry_run &&
         !qm__hand_back_finish(ctx, request->vm, ret, error))
         return false;
-    if (ret->resource != NULL)
+    if (ret->resource != NULL) {
+        ret->leftovers = qm__leftovers(ctx, NULL);
         return true;
+    }
     if (!qm__op_unprotect(ctx, request, &r, error))
         return false;
     *ret = (qm_unprotected){
@@ -52,6 +55,8 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         .running = r.running,
         .handover = r.handover,
         .started = r.started};
+    if (!request->dry_run)
+        ret->leftovers = qm__leftovers(ctx, ret->vault);
     memcpy(ret->uuid, r.info.uuid, QM_UUID_LEN);
     return true;
 }
@@ -71,6 +76,7 @@ const qm_remote_op qm__remote_unprotect = {
                         QM_FIELD(TEXT, qm_unprotected, config),
                         QM_FIELD(LIST, qm_unprotected, constraints),
                         QM_FIELD(LIST, qm_unprotected, storage),
+                        QM_FIELD(LIST, qm_unprotected, leftovers),
                         QM_FIELD(PLAIN, qm_unprotected, running),
                         QM_FIELDS_HANDOVER(qm_unprotected),
                         QM_FIELD(PLAIN, qm_unprotected, started)),

@@ -16,6 +16,7 @@ typedef struct {
     char *config;      /* of its former VirtualDomain resource; NULL: none */
     GStrv constraints; /* that are removed */
     GStrv storage;     /* resources that its disks depend on */
+    GStrv leftovers;   /* after the last VM: commands that remove the rest */
     bool running, started;
     qm_handover_plan handover;
 } qm_unprotected;

@@ -12,10 +12,10 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/share-files.h"
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "engine/action/adopt.h"
+#include "config-file.h"
 #include "unprotect-running.h"
 #include "ops/handover/handover.h"
 #include "ops/check/preflight.h"
@@ -55,26 +55,6 @@ define(const removal *l, bool boot, GError **error)
            qm__vm_start_defined(vm, qm__op_move_deadline(l->ctx), error);
 }
 
-/* VirtualDomain starts the VM from this file, and finds it by the name
- * there. */
-static void
-need_config(const removal *l)
-{
-    const char *config = l->before->config;
-    g_autoptr(GError) why = NULL;
-
-    if (config == NULL || qm__file_may_exist(config))
-        return;
-    if (qm__file_write(config, l->xml, strlen(l->xml), &why))
-        qm__op_warn(
-            l->ctx,
-            "%s was missing and has been recreated: copy it to the other nodes",
-            config);
-    else
-        qm__op_warn(l->ctx, "VirtualDomain needs %s on every node: %s", config,
-                    why->message);
-}
-
 /* --- the resource -------------------------------------------------------- */
 
 static bool
@@ -96,8 +76,7 @@ restore_resource(const removal *l, GError **error)
 static bool
 return_resource(const removal *l, const char *node, GError **error)
 {
-    need_config(l);
-    if (!restore_resource(l, error))
+    if (!qm__config_files_write(l, error) || !restore_resource(l, error))
         return false;
     QM_CRASH_POINT("resource-replaced");
     if (!qm__reprobe(l->ctx, l->target->resource, l->before->provider, node,

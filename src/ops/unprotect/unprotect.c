@@ -19,6 +19,8 @@
 #include "pacemaker/rest.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/resource/storage-deps.h"
+#include "config-file.h"
+#include "ops/protect/protect-running.h"
 #include "release-disks.h"
 #include "unprotect-running.h"
 #include "virt/vm-define.h"
@@ -148,11 +150,12 @@ check_cluster(removal *r, GError **error)
         return false;
     r->held = qm__resource_is_held(cib, id);
     r->before = qm__vd_before(cib, id);
+    primitive = qm__cib_primitive(cib, id);
+    r->disabled = primitive != NULL && qm__cib_is_stopped(cib, primitive);
     if (r->before != NULL) { /* its constraints stay */
         r->own = g_new0(char *, 1);
         return true;
     }
-    primitive = qm__cib_primitive(cib, id);
     if (primitive == NULL || primitive->parent != NULL)
         return qm__refuse(
             error,
@@ -174,8 +177,7 @@ check_placement(const removal *r, GError **error)
 {
     g_auto(qm_placement) at = {0};
 
-    if (!qm__placement_look(r->target->resource, r->self.name,
-                            qm__op_deadline(r->ctx), &at, NULL, error))
+    if (!qm__placement_after_monitor(r->ctx, r->target->resource, &at, error))
         return false;
     if (r->held) /* and a monitor may have missed the guest meanwhile */
         return true;
@@ -243,7 +245,8 @@ inspect(removal *r, GError **error)
         qm__local_vm_sync(r->ctx, r->target);
     if (!read_vault(r, error) || !check_cluster(r, error) ||
         !check_record(r, error) || !check_placement(r, error) ||
-        !qm__firmware_key(r->ctx, r->target, r->xml, &r->key, error))
+        !qm__firmware_key(r->ctx, r->target, r->xml, &r->key, error) ||
+        (r->before != NULL && !qm__config_files_check(r, error)))
         return false;
     r->running = r->held || r->record.state == QM_STATE_RUNNING;
     return !r->running || r->request->restart || r->request->stopped ||
@@ -261,7 +264,8 @@ shut_down(const removal *r, GError **error)
     g_auto(qm_power_result) unused = {0};
 
     if (!r->running)
-        return qm__resource_set(id, true, "target-role", "Stopped", error) &&
+        return (r->disabled ||
+                qm__resource_set(id, true, "target-role", "Stopped", error)) &&
                qm__await_resource(r->ctx, id, QM_AWAIT_STOPPED,
                                   qm__op_move_deadline(r->ctx), NULL, error);
     qm__op_progress(r->ctx, "Asking the guest to shut down");
@@ -285,20 +289,19 @@ stop(removal *r, GError **error)
                       r->info.name, qm_state_name(r->record.state));
 }
 
-/* So that quickmig pool recover leaves the VM to libvirt. */
-static bool
-mark_unprotected(const removal *r, GError **error)
+bool
+qm__vault_mark_unprotected(const qm_op_context *ctx, const qm_vm_ref *ref,
+                           const qm_node *self, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
-    if (!qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
-                         error) ||
-        !qm__vault_acquire_off(r->ctx, vault, &record, error))
+    if (!qm__vm_ref_open(ctx, ref, (uint16_t) self->id, &vault, error) ||
+        !qm__vault_acquire_off(ctx, vault, &record, error))
         return false;
     g_strlcpy(record.cause, qm__cause_text(QM_CAUSE_UNPROTECTED),
               sizeof record.cause);
-    return qm__vault_amend(vault, &r->self, &record, record.cause, error);
+    return qm__vault_amend(vault, self, &record, record.cause, error);
 }
 
 /* Call this after the disks are released. */
@@ -309,7 +312,7 @@ release_vault(const removal *r, GError **error)
     g_auto(qm_vault_login) login = {0};
     g_autoptr(qm_url) url = NULL;
 
-    if (!mark_unprotected(r, &why))
+    if (!qm__vault_mark_unprotected(r->ctx, r->target, &r->self, &why))
         qm__op_warn(r->ctx, "its vault does not record the unprotect: %s",
                     why->message);
     return qm_url_parse(r->target->vault, &url, error) &&

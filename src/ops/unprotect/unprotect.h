@@ -34,6 +34,7 @@ typedef struct {
     qm_vd *before;     /* its former VirtualDomain resource; or NULL */
     qm_image_key *key; /* of its vault's encrypted data; or NULL */
     bool held;         /* an earlier run was interrupted */
+    bool disabled;     /* by a target-role, which may be its group's */
     bool running, started;
     qm_handover_plan handover;
     uint64_t rate; /* of its last save, bytes/s; 0: unknown */
@@ -47,5 +48,10 @@ qm__op_unprotect(const qm_op_context *ctx, const qm_unprotect_request *request,
 void qm__unprotect_result_clear(qm_unprotect_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_unprotect_result,
                                  qm__unprotect_result_clear)
+
+/* So that quickmig pool recover leaves the VM alone.  REFUSED: it is not OFF.
+ */
+bool qm__vault_mark_unprotected(const qm_op_context *ctx, const qm_vm_ref *ref,
+                                const qm_node *self, GError **error);
 
 #endif
