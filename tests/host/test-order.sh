@@ -160,8 +160,8 @@ for libvirt in libvirtd virtqemud; do
     done
 done
 step "no timeout of systemd's ends a shutdown before Pacemaker's own"
-cp -r $UNITS/{reboot,poweroff}.target "$QM_DEST$(pkg-config \
-    --variable=systemdsystemunitdir systemd)"/{pacemaker.service,reboot.target,poweroff.target}.d \
+cp -r $UNITS/{reboot,poweroff}.target \
+    "$QM_DEST"/usr/lib/systemd/system/{pacemaker.service,{reboot,poweroff}.target}.d \
     "$dir/units/"
 boot
 [[ $(inside systemctl show --value -p TimeoutStopUSec pacemaker.service) == infinity ]] ||
