@@ -7,7 +7,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include <gio/gio.h>
 #include "base/timeouts.h"
 #include "virt/handles.h"
 #include "virt/ssh-tunnel.h"
@@ -17,7 +16,6 @@
 
 #define CALL (30 * QM_S)
 #define PORT 49152 /* the first of those that libvirt takes */
-#define WAIT 2     /* seconds, for an answer from it */
 
 /* NULL: libvirt finds it by itself. */
 static char *
@@ -29,22 +27,6 @@ address_of(GUri *uri)
         return NULL;
     return strchr(host, ':') != NULL ? g_strdup_printf("tcp://[%s]", host)
                                      : g_strdup_printf("tcp://%s", host);
-}
-
-/* Nobody listens there yet, and a refusal is an answer, too. */
-static bool
-is_reached(const char *host)
-{
-    g_autoptr(GSocketClient) client = g_socket_client_new();
-    g_autoptr(GSocketConnection) connection = NULL;
-    g_autoptr(GError) why = NULL;
-
-    g_socket_client_set_enable_proxy(client, FALSE);
-    g_socket_client_set_timeout(client, WAIT);
-    connection =
-        g_socket_client_connect_to_host(client, host, PORT, NULL, &why);
-    return connection != NULL ||
-           g_error_matches(why, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED);
 }
 
 static char *
@@ -76,9 +58,10 @@ tls_obstacle(const send_job *job)
     return g_strdup(why->message);
 }
 
-/* Can they, and may they?  Else why not; the caller frees. */
+/* Can they, and may they?  Else why not; the caller frees.  @ret_closed:
+ * libvirt would wait for its port. */
 static char *
-look_for_direct(send_job *job)
+look_for_direct(send_job *job, bool *ret_closed)
 {
     g_autoptr(GUri) uri = g_uri_parse(job->there->uri, G_URI_FLAGS_NONE, NULL);
     const char *scheme = uri != NULL ? g_uri_get_scheme(uri) : "";
@@ -99,7 +82,8 @@ look_for_direct(send_job *job)
         return g_strdup_printf("it does not support %s URIs", scheme);
     if (job->request->from != NULL)
         return NULL;
-    if (!is_reached(g_uri_get_host(uri)))
+    *ret_closed = !qm__port_answers(job->address, PORT, NULL);
+    if (*ret_closed)
         return g_strdup_printf("%s does not answer at port %d, which libvirt's "
                                "own migration needs",
                                job->there->name, PORT);
@@ -147,6 +131,7 @@ send_choose_way(send_job *job, GError **error)
     const char *mode = job->request->mode;
     bool live = job->request->live || g_strcmp0(mode, "live") == 0;
     g_autofree char *why = NULL, *no_way = NULL;
+    bool closed = false;
 
     job->way = SEND_BY_COPY;
     if (job->off || job->no_direct || job->request->verify ||
@@ -157,9 +142,9 @@ send_choose_way(send_job *job, GError **error)
         why = selinux_obstacle(job);
     if (why == NULL && !send_check_live(job, &why, error))
         return false;
-    no_way = look_for_direct(job);
-    if (live && why != NULL)
-        return qm__refuse(error, "--live: %s", why);
+    no_way = look_for_direct(job, &closed);
+    if (live && (why != NULL || closed))
+        return qm__refuse(error, "--live: %s", why ?: no_way);
     if (why == NULL && (live || no_way == NULL)) {
         job->way = SEND_DIRECT;
         return true;

@@ -17,4 +17,15 @@
 bool qm__virt_connect(const char *uri, bool ask, int64_t deadline,
                       virConnectPtr *ret, GError **error);
 
+/* Does a connection to @port of @address, "tcp://HOST", get an answer?  A
+ * refusal is one.  TIMEOUT: it is dropped.  IO. */
+bool qm__port_answers(const char *address, unsigned port, GError **error);
+/* The same for the migration ports of @there.  While libvirt connects to one,
+ * it keeps the domain locked and cannot be aborted, for minutes if a firewall
+ * drops the packets.  @address NULL: the one that libvirt chooses.  Calls
+ * libvirt without a deadline. */
+bool
+qm__virt_test_ports(virConnectPtr there, const char *address, GError **error);
+#define QM_PORTS_TEST_TAKES (6 * QM_S) /* at most */
+
 #endif

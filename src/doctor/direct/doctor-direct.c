@@ -7,7 +7,6 @@
 #include "config.h"
 #include <string.h>
 #include <unistd.h>
-#include <gio/gio.h>
 #include "base/bounded.h"
 #include "doctor/doctor-selinux.h"
 #include "virt/handles.h"
@@ -16,10 +15,6 @@
 #include "base/timeouts.h"
 
 #define AT_MOST   (15 * QM_S)
-#define PORT_WAIT 3 /* seconds */
-/* libvirt's last migration port: a connection would disturb one that is in use.
- */
-#define PORT      49215
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
 #define PKI       "/etc/pki/qemu"
 
@@ -43,27 +38,6 @@ clear_route(void *data)
     g_free(r->local);
 }
 
-/* Nothing listens there between migrations, so a refusal is the good answer. */
-static bool
-try_port(const char *address, GError **error)
-{
-    g_autoptr(GSocketClient) client = g_socket_client_new();
-    g_autoptr(GSocketConnection) connection = NULL;
-    g_autoptr(GError) why = NULL;
-
-    g_socket_client_set_timeout(client, PORT_WAIT);
-    g_socket_client_set_enable_proxy(client, FALSE);
-    connection =
-        g_socket_client_connect_to_uri(client, address, PORT, NULL, &why);
-    if (connection != NULL ||
-        g_error_matches(why, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED))
-        return true;
-    return qm__fail(error, QM_ERROR_IO,
-                    "QEMU cannot reach %s, ports 49152 to %d: %s", address,
-                    PORT, why->message);
-}
-
-/* migration_host is in the other node's qemu.conf; this one's stands for it. */
 static bool
 qemu_conf_sets(const char *pattern)
 {
@@ -78,8 +52,7 @@ static bool
 try_route(void *data, GError **error)
 {
     route *r = data;
-    int64_t deadline = qm__deadline_in(AT_MOST - PORT_WAIT * QM_S);
-    g_autofree char *address = g_strdup(r->address), *host = NULL;
+    int64_t deadline = qm__deadline_in(AT_MOST - QM_PORTS_TEST_TAKES);
     g_autoptr(virConnect) here = NULL, there = NULL;
 
     if (!qm__virt_connect(r->uri, false, deadline, &there, error))
@@ -87,13 +60,9 @@ try_route(void *data, GError **error)
     g_atomic_int_set(&r->connected, 1);
     if (r->local != NULL)
         return qm__virt_connect(r->local, false, deadline, &here, error) &&
-               qm__tunnel_test(here, there, r->uri, address, deadline, error);
-    host = virConnectGetHostname(there);
-    if (address == NULL && host != NULL &&
-        !qemu_conf_sets("^\\s*migration_host\\s*="))
-        address = g_strconcat("tcp://", host, NULL);
-    return address == NULL || qemu_conf_sets("^\\s*migration_port_m") ||
-           try_port(address, error);
+               qm__tunnel_test(here, there, r->uri, r->address, deadline,
+                               error);
+    return qm__virt_test_ports(there, r->address, error);
 }
 
 static void *
@@ -122,13 +91,22 @@ wire_of(const qm_resource *r)
 
 /* The caller frees. */
 static char *
-fix_for(route *to)
+fix_for(route *to, const GError *why)
 {
     g_autofree char *quoted = g_shell_quote(to->uri);
 
     if (to->local != NULL && g_atomic_int_get(&to->connected))
         return g_strdup_printf("sshd -T | grep -i forwarding   # on %s: %s",
                                to->node, QM_TUNNEL_NEEDS);
+    if (g_atomic_int_get(&to->connected) && why->code == QM_ERROR_TIMEOUT)
+        return g_strdup_printf("nft list ruleset   # on %s: accept these TCP "
+                               "ports from the other nodes",
+                               to->node);
+    if (g_atomic_int_get(&to->connected))
+        return g_strdup_printf(
+            "ip route   # that address must resolve and be reachable, and the "
+            "firewall of %s must accept these ports",
+            to->node);
     return g_strdup_printf(
         "virsh -c %s hostname   # must work without a password", quoted);
 }
@@ -164,7 +142,7 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
             cli_find(&x, CLI_ERROR, to->node,
                      g_strdup_printf("direct migration to %s fails: %s",
                                      to->node, why->message),
-                     fix_for(to));
+                     fix_for(to, why));
         g_atomic_rc_box_release_full(to, clear_route);
     }
 }

@@ -34,8 +34,7 @@
 #define AROUND_EVERY    (200 * QM_MS) /* at the membership and the firmware */
 #define ABORT_EVERY     (200 * QM_MS)
 #define QUIET           (500 * QM_MS) /* no polling at the start of the pause */
-#define STALLED         (30 * QM_S)   /* no memory has gone out for so long */
-#define SILENT          (15 * QM_S)   /* no word from the destination */
+#define SILENT          (15 * QM_S)   /* the destination, or the stream */
 #define CALL_ENDS       (5 * QM_S)    /* after the commit */
 #define BEGUN           (1 << 20) /* bytes; less may still be in local buffers */
 /* A few more short passes cost less than sending their pages during the pause.
@@ -126,6 +125,17 @@ qm__link_free(qm_link *link)
     g_atomic_rc_box_release_full(link, clear_link);
 }
 
+/* libvirt itself reports any other error at once. */
+static bool
+check_ports(const qm_link *link, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    return link->wire == QM_WIRE_SSH ||
+           qm__virt_test_ports(link->there, link->address, &why) ||
+           why->code != QM_ERROR_TIMEOUT || qm__propagate(error, &why);
+}
+
 static bool
 prepare_link(void *data, GError **error)
 {
@@ -141,6 +151,8 @@ prepare_link(void *data, GError **error)
     link->xml = xml;
     if (link->wire == QM_WIRE_SSH && qm__tunnel_is_denied(link->domain))
         link->wire = QM_WIRE_TLS;
+    if (!check_ports(link, error))
+        return false;
     if (link->wire == QM_WIRE_TLS)
         link->resident = qm__virt_resident_memory(link->domain);
     if (link->wire == QM_WIRE_SSH &&
@@ -304,13 +316,13 @@ look_at_copy(migration *m, GError **error)
     if (view.progress.total > 0)
         job->total = m->sent + view.progress.remaining;
     qm__hints_progress(m->e->migration.hints);
-    if (m->sent_at == 0 || qm__now() - m->sent_at < STALLED)
+    if (m->sent_at == 0 || qm__now() - m->sent_at < SILENT)
         return true;
     m->lost = true;
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "QEMU has sent nothing for %" PRIi64
                     " s: check the migration network; %s",
-                    STALLED / QM_S, wires[m->e->migration.link->wire].advice);
+                    SILENT / QM_S, wires[m->e->migration.link->wire].advice);
 }
 
 /* Its worker reports only while it can read the vault.  Without that, the
@@ -336,10 +348,9 @@ look(migration *m, GError **error)
     qm_engine *e = m->e;
 
     if (!qm__hints_check(e->migration.hints, error) ||
-        !look_at_copy(m, error) ||
+        !check_destination(m, error) || !look_at_copy(m, error) ||
         !qm__virt_migration_may_send(&e->migration.link->options, m->sent,
-                                     error) ||
-        !check_destination(m, error))
+                                     error))
         return false;
     if (qm__passed(m->deadline)) {
         m->lost = true;
