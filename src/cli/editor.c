@@ -14,6 +14,7 @@
 #include <glib/gstdio.h>
 #include <quickmig/error.h>
 #include "base/plain.h"
+#include "base/share-files.h"
 #include "editor.h"
 #include "terminal/terminal.h"
 
@@ -75,7 +76,7 @@ cli_edit_run(cli_edit *edit, char **ret_text, GError **error)
         return qm__fail(error, QM_ERROR_IO, "editor %s: %s", editor,
                         e != NULL ? e->message : "it exited with an error");
     edit->ran = true;
-    if (!g_file_get_contents(edit->path, ret_text, NULL, &e))
+    if (!qm__file_load(edit->path, ret_text, NULL, &e))
         return qm__fail(error, QM_ERROR_IO, "cannot read the edited text: %s",
                         e->message);
     return true;

@@ -147,3 +147,13 @@ qm__domxml_decode(const char *data, size_t length, char **ret_xml,
     *ret_xml = g_steal_pointer(&text);
     return true;
 }
+
+bool
+qm__xml_check_size(size_t length, GError **error)
+{
+    return length <= QM_XML_MAX ||
+           qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "its domain XML has %zu KiB, and the limit is %d KiB "
+                    "(remove metadata with virsh)",
+                    (length + 1023) / 1024, QM_XML_MAX / 1024);
+}

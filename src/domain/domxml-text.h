@@ -17,4 +17,8 @@
 bool qm__domxml_decode(const char *data, size_t length, char **ret_xml,
                        GError **error);
 
+/* UNSUPPORTED: a domain with so many bytes of XML cannot be restored.  libvirt
+ * lets that of a running one grow further. */
+bool qm__xml_check_size(size_t length, GError **error);
+
 #endif

@@ -287,8 +287,9 @@ parse_text(const char *xml, xmlDocPtr *ret_doc, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
 
     if (length > QM_XML_MAX)
-        return qm__domxml_invalid(error, "it is longer than %d KiB",
-                                  QM_XML_MAX / 1024);
+        return qm__domxml_invalid(error,
+                                  "it has %zu KiB, and the limit is %d KiB",
+                                  (length + 1023) / 1024, QM_XML_MAX / 1024);
     context = xmlNewParserCtxt();
     if (context == NULL)
         g_error("out of memory");

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/timeouts.h"
+#include "domain/domxml-text.h"
 #include "domain/domxml.h"
 #include "stream-head.h"
 #include "stream-internal.h"
@@ -72,15 +73,19 @@ qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit, void *opaque,
     g_autofree char *xml = NULL;
     size_t size;
 
-    if (length == 0 || length > HEAD_MOST || end > length)
+    if (length == 0 || end > length)
         return qm__fail(error, QM_ERROR_CORRUPT,
                         "libvirt's stream does not begin with a domain XML");
+    if (length > HEAD_MOST)
+        return qm__xml_check_size(length, error);
     data = g_malloc(length + 1);
     data[length] = '\0';
     if (!read_all(fd, data, length, deadline, error) ||
         !edit(opaque, (const char *) data, &xml, error))
         return false;
     size = strlen(xml) + 1;
+    if (!qm__xml_check_size(size - 1, error))
+        return false;
     head = g_byte_array_new();
     g_byte_array_append(head, header, QM_SAVE_HEADER);
     g_byte_array_append(head, (const uint8_t *) xml, (guint) size);

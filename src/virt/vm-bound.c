@@ -5,8 +5,10 @@
  * the host's hardware, image formats, and options that libvirt passes through.
  */
 #include "config.h"
+#include <string.h>
 #include "base/json-walk.h"
 #include "base/xml-query.h"
+#include "domain/domxml-text.h"
 #include "agent-reply.h"
 #include "vm-bound.h"
 #include "vm-internal.h"
@@ -17,10 +19,15 @@ static bool
 run_ask_qemu(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    g_autofree char *reply =
-        qm__vm_monitor(vm, args->domain, QUERY, "querying its QEMU", error);
+    g_autofree char *xml = virDomainGetXMLDesc(args->domain, 0), *reply = NULL;
+    g_autoptr(GError) large = NULL;
     JsonNode *first;
 
+    if (xml != NULL && !qm__xml_check_size(strlen(xml), &large)) {
+        args->out = g_strdup(large->message);
+        return true;
+    }
+    reply = qm__vm_monitor(vm, args->domain, QUERY, "querying its QEMU", error);
     if (reply == NULL)
         return false;
     first = qm__json_element(

@@ -4,7 +4,8 @@
 #define QM_VM_BOUND_H
 
 /*
- * What keeps a VM from being saved or migrated, and does not show in its XML.
+ * What keeps a VM from being saved or migrated, and does not show in its
+ * definition.
  */
 #include "domain/domxml.h"
 #include "vm.h"
@@ -13,8 +14,8 @@
  * networks, and from its QEMU if it runs there.  What cannot be asked counts as
  * no obstacle; libvirt refuses the migration then.  True: it was set. */
 bool qm__ask_bound(const char *uri, qm_domxml *dom, int64_t deadline);
-/* The first migration blocker of its running QEMU; NULL: none, or unknown.  The
- * caller frees. */
+/* The first migration blocker of its running domain; NULL: none, or unknown.
+ * The caller frees. */
 char *qm__vm_blocker(qm_vm *vm, int64_t deadline);
 /* Why the guest is paused for the whole copy of its memory; NULL: it can keep
  * running. */

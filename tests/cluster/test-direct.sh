@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 700
+# timeout: 800
 #
 # Direct migration: the memory goes from QEMU to QEMU, and the disks are fenced
 # as after any migration.  Then the fallback to the vault, cancelling, the failure
@@ -130,6 +130,54 @@ step_no_network() {
     set_parameter vm1 migration_address '%n-nowhere'
     move vm1 vault
     set_parameter vm1 migration_address
+}
+
+# A route swallows the destination's answers.
+step_firewall() {
+    local node began rule=(ipproto tcp sport 49152-49215 blackhole)
+    say "ports that drop packets cost seconds, and doctor names the firewall"
+    for node in $NODES; do
+        on "$node" sh -c 'echo 32768 49151 >/proc/sys/net/ipv4/ip_local_port_range'
+        on "$node" ip rule add "${rule[@]}"
+    done
+    set_parameter vm1 migration_tls false
+    began=$SECONDS
+    move vm1 vault
+    ((SECONDS - began < 100)) || die "the move took $((SECONDS - began)) s"
+    refused vm1 'ports 49152 to 49215: no answer' --mode direct
+    grep 'nft list ruleset' <(on n1 quickmig doctor) || die "doctor has another fix"
+    for node in $NODES; do on "$node" ip rule del "${rule[@]}"; done
+    move vm1 direct
+    set_parameter vm1 migration_tls
+}
+
+metadata() { # VM KIB
+    on "$(vm_node "$1")" python3 -c 'import sys
+print("metadata", sys.argv[1], "--live urn:notes --key notes --set",
+      "<text>" + "x" * 1024 * int(sys.argv[2]) + "</text>")' "$@" >"$QM_LAB_DIR/virsh.in"
+    on "$(vm_node "$1")" sh -c "virsh -q <$QM_LAB_DIR/virsh.in >/dev/null"
+}
+
+step_large_xml() {
+    local kib text
+    for kib in 600 1200; do
+        say "$kib KiB of metadata are refused before the guest is touched"
+        metadata vm1 "$kib"
+        text="XML has ${kib%00}[0-9][0-9] KiB, and the limit is 512 KiB"
+        refused vm1 'the limit is 512 KiB'
+        grep "$text" <(is_refused on n3 quickmig stop vm1 2>&1) || die "stop names no size"
+        say "the agent refuses, too"
+        grep "$text" <(is_refused agent "$FROM" vm1 migrate_to OCF_RESKEY_mode=quick \
+            OCF_RESKEY_CRM_meta_migrate_target="$TO" 2>&1) || die "the agent names no size"
+        expect_stayed vm1
+    done
+    metadata vm1 400
+    move vm1 vault --mode quick
+    metadata vm1 600
+    say "a stop that cannot be refused shuts the guest down"
+    ask_cluster crm_resource --restart -r vm1
+    vm_other_boot vm1
+    grep -h 'limit is 512 KiB' <(on n3 quickmig history vm1) || die "history names no cause"
 }
 
 step_cancel() {
@@ -456,7 +504,7 @@ step_doctor() {
 
 STEPS=("$@")
 [[ $# -gt 0 ]] || STEPS=(move secret cancel)
-more=(fallback no_network address no_tunnel parallel paused doctor
+more=(fallback no_network firewall large_xml address no_tunnel parallel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
     source_fails qemu_fails encrypted)
 [[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")

@@ -98,6 +98,10 @@ a_broken_head(void **state)
     close(fds[1]);
     CHECK_FAILS(qm__head_edit(fds[0], header, longer, NULL, SOON, &head, &err),
                 QM_ERROR_IO);
+    length = 1200 * 1024; /* it is refused before it is read */
+    memcpy(header + QM__AT_DATA_LEN, &length, sizeof length);
+    CHECK_FAILS(qm__head_edit(fds[0], header, longer, NULL, SOON, &head, &err),
+                QM_ERROR_UNSUPPORTED);
     close(fds[0]);
 }
 

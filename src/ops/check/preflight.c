@@ -21,7 +21,6 @@
 #include "virt/vm.h"
 #include "vault/vault-storage.h"
 
-#define XML_MAX  (512 * 1024)
 #define MIN_DISK UINT64_C(1048576) /* bytes */
 
 const char *
@@ -50,7 +49,7 @@ qm__op_load_xml(const qm_op_context *ctx, const char *file, char **ret_xml,
     if (length > QM_XML_FILE_MAX)
         return qm__fail(error, QM_ERROR_INVALID,
                         "%s: larger than %d KiB: that is no domain XML", file,
-                        XML_MAX / 1024);
+                        QM_XML_MAX / 1024);
     if (!qm__domxml_decode(data, length, &xml, error) ||
         !qm__domxml_parse(xml, ret_dom, error))
         return qm__fail_prefixed(error, "%s: ", file);

@@ -136,17 +136,34 @@ await_stop(qm_power *p, GError **error)
     return true;
 }
 
+/* The agent would shut it down instead.  What cannot be asked is left to it. */
+static bool
+check_no_blocker(const qm_power *p, GError **error)
+{
+    g_auto(qm_vault_contents) c = {0};
+
+    if (p->record.state != QM_STATE_RUNNING ||
+        !qm__op_query_qemu(p->ctx, p->target, p->record.owner.name, &c, NULL) ||
+        c.suspended || c.blocker == NULL)
+        return true;
+    return qm__refuse(error,
+                      "the memory of %s cannot be saved: %s. To stop it "
+                      "without its memory, run: quickmig shutdown %s",
+                      p->name, c.blocker, p->id);
+}
+
 static bool
 check_can_save(const qm_power *p, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (p->known || qm__power_is_nowhere(p) ||
-        !has_stop_action(p, QM_STOP_SAVE) ||
-        qm__vm_ref_open(p->ctx, p->target, 0, &vault, &why))
+    if (qm__power_is_nowhere(p) || !has_stop_action(p, QM_STOP_SAVE))
         return true;
-    return qm__refuse_if_lost(p->id, why, error);
+    if (p->known)
+        return check_no_blocker(p, error);
+    return qm__vm_ref_open(p->ctx, p->target, 0, &vault, &why) ||
+           qm__refuse_if_lost(p->id, why, error);
 }
 
 /* The first disk whose change could go unnoticed; NULL: none, or unknown.  The
