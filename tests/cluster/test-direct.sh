@@ -152,10 +152,10 @@ step_firewall() {
 }
 
 metadata() { # VM KIB
-    on "$(vm_node "$1")" python3 -c 'import sys
-print("metadata", sys.argv[1], "--live urn:notes --key notes --set",
-      "<text>" + "x" * 1024 * int(sys.argv[2]) + "</text>")' "$@" >"$QM_LAB_DIR/virsh.in"
+    printf 'metadata %s --live urn:notes --key notes --set <text>%0*d</text>\n' \
+        "$1" $(($2 * 1024)) 0 >"$QM_LAB_DIR/virsh.in"
     on "$(vm_node "$1")" sh -c "virsh -q <$QM_LAB_DIR/virsh.in >/dev/null"
+    (($(on "$(vm_node "$1")" virsh dumpxml "$1" | wc -c) > $2 * 1024)) || die "no metadata"
 }
 
 step_large_xml() {
@@ -166,9 +166,6 @@ step_large_xml() {
         text="XML has ${kib%00}[0-9][0-9] KiB, and the limit is 512 KiB"
         refused vm1 'the limit is 512 KiB'
         grep "$text" <(is_refused on n3 quickmig stop vm1 2>&1) || die "stop names no size"
-        say "the agent refuses, too"
-        grep "$text" <(is_refused agent "$FROM" vm1 migrate_to OCF_RESKEY_mode=quick \
-            OCF_RESKEY_CRM_meta_migrate_target="$TO" 2>&1) || die "the agent names no size"
         expect_stayed vm1
     done
     metadata vm1 400

@@ -20,6 +20,7 @@
 #include "base/share.h"
 #include "engine/state/definition-sync.h"
 #include "engine/state/disk-journal.h"
+#include "domain/domxml-text.h"
 #include "domain/edit/devices.h"
 #include "engine/guest/libvirt-jobs.h"
 #include "copy-edits.h"
@@ -342,6 +343,15 @@ may_leave(qm_engine *e, const GPtrArray *disks,
     return true;
 }
 
+static bool
+check_size(qm_engine *e, GError **error)
+{
+    g_autofree char *live = NULL;
+
+    return qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) &&
+           qm__xml_check_size(strlen(live), error);
+}
+
 bool
 qm__sources_may_move(qm_engine *e, GError **error)
 {
@@ -352,7 +362,7 @@ qm__sources_may_move(qm_engine *e, GError **error)
             qm_vault_get_info(e->vault)->name);
     if (qm__data_job_is_orphaned(qm__engine_uuid(e)))
         qm__sources_watch(e);
-    return qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
+    return check_size(e, error) && qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
            qm__stamps_check(e, error) &&
            may_leave(e, e->sources->disks, qm__source_remedy, error) &&
            may_leave(e, e->sources->added, qm__source_added_remedy, error);
