@@ -10,6 +10,7 @@
  * launcher or quickmigd ends or hangs meanwhile.
  */
 #include "config.h"
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -117,8 +118,9 @@ open_listener(int *ret_fd, GError **error)
                     g_strerror(errno));
 }
 
-/* If the fork fails, the requester finds that nobody answers. */
-static void
+/* If the fork fails, the requester finds that nobody answers.  False: it has no
+ * descriptors left, and would keep all requesters waiting. */
+static bool
 accept_request(int listener, size_t title)
 {
     g_auto(qm_fd) connection = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
@@ -127,6 +129,7 @@ accept_request(int listener, size_t title)
         qm__fd_close(listener);
         attend(connection, title);
     }
+    return connection >= 0 || (errno != EMFILE && errno != ENFILE);
 }
 
 static void
@@ -154,8 +157,10 @@ qm__launcher_main(void)
     (void) virInitialize(); /* every child would have to do that first */
     qm__io_spares_open();
     while (p[0].revents == 0) {
-        if (poll(p, 2, -1) > 0 && p[1].revents != 0)
-            accept_request(p[1].fd, title);
+        if (poll(p, 2, -1) > 0 && p[1].revents != 0 && !accept_request(p[1].fd, title)) {
+            qm__warning("%s: %s", qm__roles[QM_ROLE_LAUNCHER].failure, g_strerror(errno));
+            return EXIT_FAILURE; /* quickmigd starts another one */
+        }
         while (waitpid(-1, NULL, WNOHANG) > 0)
             ;
     }

@@ -287,6 +287,8 @@ on_connection(gint listener, GIOCondition condition, gpointer unused)
 
     if (fd >= 0)
         (void) g_unix_fd_add(fd, G_IO_IN | G_IO_HUP, on_request, NULL);
+    else if (errno == EMFILE || errno == ENFILE)
+        _exit(CRM_EX_OSERR); /* instead of spinning; quickmigd restarts it */
     return G_SOURCE_CONTINUE;
 }
 

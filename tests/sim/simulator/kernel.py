@@ -147,6 +147,10 @@ class Threads:
         except PermissionError:         # it is exiting
             return False
 
+    def awake(self):
+        return [self.read(tid, "cmdline").replace(b"\0", b" ").strip().decode()
+                for tid in list(self.files) if not self.sleeps(tid, False)]
+
     def none_has_run(self):
         """Since the last call."""
         before, self.runs = self.runs, None
@@ -245,7 +249,7 @@ class Kernel:
             pause = min(pause + 0.00005, 0.002)
             calls += self.accept(pause)
             if time.monotonic() > limit:
-                raise Failure("a process spins")
+                raise Failure(f"a process spins: {self.threads.awake()}")
         calls += self.accept(0)
         self.calls += sorted(filter(self.identify, calls),
                              key=lambda c: (c.node.name, c.program, c.name))
