@@ -101,6 +101,7 @@ dist_internals_DATA = \
 	doc/internals/simulated-cluster.md \
 	doc/internals/survey.md \
 	doc/internals/undocumented.md \
+	doc/internals/stop.md \
 	doc/internals/yielding.md \
 	$(NULL)
 

@@ -21,10 +21,7 @@
 #include "engine/outage/start-failure.h"
 #include "engine/local.h"
 #include "base/daemon.h"
-#include "engine/action/postpone.h"
 #include "engine/give-way.h"
-#include "engine/outage/lost-disks.h"
-#include "vault/vault-address.h"
 #include "virt/vm.h"
 #include "engine/access/vault/image-secret.h"
 
@@ -93,16 +90,10 @@ end_engine(qm_agent *a)
 }
 
 static bool
-open_with(qm_agent *a, bool (*open)(qm_engine *, GError **), GError **error)
-{
-    begin_engine(a);
-    return open(a->engine, error);
-}
-
-static bool
 open_engine(qm_agent *a, GError **error)
 {
-    return open_with(a, qm__engine_open, error);
+    begin_engine(a);
+    return qm__engine_open(a->engine, error);
 }
 
 typedef bool (*engine_step)(qm_agent *a, GError **error);
@@ -200,18 +191,6 @@ start_step(qm_agent *a, GError **error)
     return true;
 }
 
-/* quickmigd has just waited for this storage, and a failover is due. */
-static bool
-may_reach_storage(const qm_agent *a, GError **error)
-{
-    return a->params.on_storage_loss != QM_ON_LOSS_FAILOVER ||
-           !qm__loss_is_recorded(a->resource) ||
-           (qm__engine_started_here(a->engine) &&
-            !qm__engine_ended_here(a->engine)) ||
-           qm__fail(error, QM_ERROR_LOST,
-                    "one of its disks is unreachable from this node");
-}
-
 /* Storage that restarts comes back sooner than quickmigd would retry. */
 static bool
 begin_start(qm_engine *e, GError **error)
@@ -239,7 +218,7 @@ qm__do_start(qm_agent *a)
     g_autoptr(GError) why = NULL;
 
     begin_engine(a);
-    if (may_reach_storage(a, &why))
+    if (qm__engine_may_reach_storage(a->engine, &why))
         return with_engine(a, begin_start, start_step, qm__hung_start,
                            start_failed);
     start_failed(a, why);
@@ -285,20 +264,27 @@ qm__do_migrate_to(qm_agent *a)
 
 /* --- stop ---------------------------------------------------------------- */
 
-/* Storage that answers without a vault will not have one a minute later, and
- * failovers wait for this stop.  A LUN may be missing while its target starts,
- * which matters if there is memory to save. */
-static bool
-is_pointless_to_wait(const qm_agent *a, const GError *why)
+ocf_code
+qm__do_stop(qm_agent *a)
 {
-    return g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
-           (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) &&
-            (a->params.stop_action != QM_STOP_SAVE ||
-             qm__vault_has_path(a->params.vault)));
+    qm_watchdog *watchdog = qm__watchdog_start(a, qm__hung_stop);
+    g_autoptr(GError) error = NULL;
+    ocf_code code = OCF_SUCCESS;
+
+    begin_engine(a);
+    if (qm__stop_spares_guest(a->resource, a->timeout_ms))
+        qm__notice("%s was unprotected: its guest keeps running", a->resource);
+    else if (!qm__engine_stop(a->engine, &error))
+        code = qm__agent_failed(a, error);
+    qm__watchdog_stop(watchdog);
+    end_engine(a);
+    return code;
 }
 
+/* --- monitor ------------------------------------------------------------- */
+
 /* A vault that is away, or a libvirtd that is restarted, may be back within
- * the action's time.  @ret_vouched (NULL: no matter): it is not, but libvirt
+ * the action's time.  @ret_vouched: it is not, but libvirt
  * and the gates vouch for a VM that runs. */
 static bool
 open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
@@ -311,7 +297,7 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
 
         if (open_engine(a, &why))
             return true;
-        if (ret_vouched != NULL && qm__engine_vouched(a->engine, &also)) {
+        if (qm__engine_vouched(a->engine, &also)) {
             qm__warning("%s: %s; the VM keeps running", a->resource,
                         why->message);
             *ret_vouched = true;
@@ -321,9 +307,6 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
          * this action has ended. */
         if (qm__passed(qm__engine_timeouts(a->engine)->work) ||
             qm__engine_has(a->engine, QM_ENGINE_UNMOUNTED) ||
-            (ret_vouched == NULL && (is_pointless_to_wait(a, why) ||
-                                     qm__engine_outage_lasts(a->engine) ||
-                                     qm__stop_lacks_libvirt(a->engine))) ||
             !qm__engine_started_here(a->engine) ||
             qm__engine_ended_here(a->engine))
             return qm__propagate(error, &why);
@@ -334,71 +317,6 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
         end_engine(a);
         (void) poll(NULL, 0, RETRY_MS);
     }
-}
-
-/* After a start that has just failed for its storage, a stop needs no vault.
- * The failover for which that start gave way may wait for this action, too. */
-static bool
-open_to_stop(qm_agent *a, GError **error)
-{
-    bool ok;
-
-    if (qm__start_has_just_failed(a->engine))
-        qm__job_enter(a->engine, QM_JOB_STOP_AFTER_FAILURE);
-    ok = open_patiently(a, NULL, error);
-    qm__job_enter(a->engine, QM_JOB_ACTION);
-    return ok;
-}
-
-static bool
-stop_once(qm_agent *a, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-
-    begin_engine(a);
-    qm__job_enter(a->engine, QM_JOB_ACTION);
-    if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
-        qm__notice("%s was unprotected: its guest keeps running", a->resource);
-        return true;
-    }
-    if (!qm__stop_await_disks(a->engine, error))
-        return false;
-    if (!may_reach_storage(a, &why) || !open_to_stop(a, &why)) {
-        qm__error("stop of %s: %s", a->resource, why->message);
-        return qm__engine_stop_blind(a->engine, error);
-    }
-    return !qm__engine_is_own_vm(a->engine, NULL) ||
-           qm__engine_stop(a->engine, error);
-}
-
-ocf_code
-qm__do_stop(qm_agent *a)
-{
-    qm_watchdog *watchdog = qm__watchdog_start(a, qm__hung_stop);
-    g_autoptr(GError) error = NULL;
-    ocf_code code;
-    bool ok;
-
-    while (!(ok = stop_once(a, &error)) &&
-           qm__engine_has(a->engine, QM_ENGINE_AGAIN)) {
-        qm__warning("stop of %s: %s; trying again", a->resource,
-                    error->message);
-        g_clear_error(&error);
-    }
-    code = ok ? OCF_SUCCESS : qm__agent_failed(a, error);
-    qm__watchdog_stop(watchdog);
-    end_engine(a);
-    return code;
-}
-
-/* --- monitor ------------------------------------------------------------- */
-
-/* All that is left to do then is to look. */
-static bool
-wait_to_look(qm_engine *e, GError **error)
-{
-    qm__engine_wait_for_storage(e, qm__engine_timeouts(e)->work);
-    return qm__engine_open_patiently(e, error);
 }
 
 static bool
@@ -430,8 +348,10 @@ open_to_look(qm_agent *a, bool *ret_vouched, GError **error)
         return true;
     if (qm__engine_never_here(a->engine, NULL))
         return qm__propagate(error, &why);
-    end_engine(a);
-    return open_with(a, wait_to_look, error);
+    begin_engine(a); /* it has nothing else to do, so it can wait long */
+    qm__engine_wait_for_storage(a->engine,
+                                qm__engine_timeouts(a->engine)->work);
+    return qm__engine_open_patiently(a->engine, error);
 }
 
 /* Pacemaker takes an error for a VM that is here, and stops the one that runs

@@ -3,8 +3,13 @@
 #ifndef QM_HARDEN_H
 #define QM_HARDEN_H
 
+#include <stdbool.h>
+
 /* For programs that come to hold secrets, first thing in main(): no core dump
  * of this process, and nobody but root looks into it. */
 void qm__no_dumps(void);
+/* Raises the resource limits that this process has inherited.  True: it had
+ * few descriptors. */
+bool qm__lift_limits(void);
 
 #endif

@@ -19,7 +19,6 @@ qm__engine_has(const qm_engine *e, qm_engine_flag flag)
     return (flag == QM_ENGINE_HAS_CLUSTER && e->cluster != NULL) ||
            (flag == QM_ENGINE_UNMOUNTED && e->unmounted) ||
            (flag == QM_ENGINE_RESTORED && e->start.restored) ||
-           (flag == QM_ENGINE_AGAIN && e->job.again) ||
            (flag == QM_ENGINE_TOO_LATE && e->job.late) ||
            (flag == QM_ENGINE_WAS_RUNNING && e->start.found);
 }

@@ -359,7 +359,11 @@ qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
 /* Destroys a leftover, or a copy that this node does not own, and ends its
  * gates.  qm__engine_reclaim() has ruled out a guest that is the only copy. */
 bool qm__engine_clear(qm_engine *e, int64_t deadline, GError **error);
-/* The same for the source of a committed save, after that has failed. */
+/* Ends its QEMU without libvirt.  Also false if that has ended, but libvirt may
+ * take its files away later. */
+bool qm__engine_kill(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+                     int64_t deadline, GError **error);
+/* Clears the source of a committed save that way. */
 bool qm__engine_clear_without_libvirt(qm_engine *e, int64_t deadline);
 /* Record RUNNING is written: take the disks and boot. */
 bool qm__engine_boot(qm_engine *e, GError **error);

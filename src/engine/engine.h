@@ -53,7 +53,6 @@ typedef enum {
     QM_ENGINE_TOO_LATE = 1 << 2,    /* the start's turn would come too late */
     QM_ENGINE_WAS_RUNNING = 1 << 3, /* the start found the VM running here */
     QM_ENGINE_RESTORED = 1 << 4,    /* the guest has kept its memory */
-    QM_ENGINE_AGAIN = 1 << 5, /* the failed stop should be repeated at once */
 } qm_engine_flag;
 
 bool qm__engine_has(const qm_engine *e, qm_engine_flag flag);
@@ -117,6 +116,7 @@ bool qm__engine_finish_switchover(qm_engine *e, GError **error);
 bool qm__engine_undo_save(qm_engine *e, GError **error);
 /* Was it quickmig that migrated this node's run of @generation directly? */
 bool qm__switchover_is_ours(const uint8_t *uuid, uint64_t generation);
+/* Opens @e itself, as often as it needs to. */
 bool qm__engine_stop(qm_engine *e, GError **error);
 /* For a stop whose engine could not be opened, because the vault is away: was
  * the VM started here in this boot at all? */
@@ -124,9 +124,8 @@ bool qm__engine_started_here(qm_engine *e);
 /* The same: it was, and libvirt does not have it any more.  Then there is
  * nothing that waiting for the vault could save. */
 bool qm__engine_ended_here(qm_engine *e);
-/* Ends what runs here and publishes "released generation g" instead of
- * writing it.  Never started here: success. */
-bool qm__engine_stop_blind(qm_engine *e, GError **error);
+/* LOST: waiting for its storage is pointless. */
+bool qm__engine_may_reach_storage(qm_engine *e, GError **error);
 /* The vault is away: do libvirt and all gates vouch for a running VM? */
 bool qm__engine_vouched(qm_engine *e, GError **error);
 /* A full monitor passed a moment ago, and libvirt and the gates, which would

@@ -26,8 +26,6 @@ typedef struct {
     qm_turn *turn;    /* its memory may be copied; NULL: not asked for */
     bool late;        /* its turn would come too late, or a failover waits */
     bool postponed;   /* a stop or migration that is repeated later */
-    bool again;       /* a stop has lost libvirt or a helper, and starts over */
-    unsigned deaths;  /* qm__io_helper_deaths() when that stop began */
     bool must_finish; /* it could not yield in this phase */
     /* A stop's way to yield.  It may reword @why. */
     bool (*postpone)(qm_engine *e, GError **why);
@@ -61,7 +59,6 @@ typedef struct {
     qm_live *live;            /* while the guest runs; NULL: none */
     qm_image_writer *written; /* of the last save; NULL: none */
     uint64_t failed_bytes;    /* written by the last save that failed */
-    qm_mount *was_full;       /* when this stop began; NULL: none was */
     struct {
         int64_t until;  /* it is lifted then; 0: this copy has had none */
         int64_t next;   /* when it is computed again */

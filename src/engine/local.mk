@@ -50,6 +50,11 @@ src_libqmcore_la_SOURCES += \
 	src/engine/action/reclaim.h \
 	src/engine/action/source.c \
 	src/engine/action/start.c \
+	src/engine/action/stop-shutdown.c \
+	src/engine/action/stop-steps.c \
+	src/engine/action/stop-steps.h \
+	src/engine/action/stop-table.c \
+	src/engine/action/stop-table.h \
 	src/engine/action/stop.c \
 	src/engine/action/validate.c \
 	src/engine/action/without-vault.c \
@@ -58,8 +63,6 @@ src_libqmcore_la_SOURCES += \
 	src/engine/boot/domain.c \
 	src/engine/boot/early-boot.c \
 	src/engine/boot/restore.c \
-	src/engine/boot/shutdown.c \
-	src/engine/boot/shutdown.h \
 	src/engine/boot/start-disks.c \
 	src/engine/boot/unrecorded-disks.c \
 	src/engine/boot/unrecorded-disks.h \

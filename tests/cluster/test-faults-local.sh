@@ -377,6 +377,25 @@ run_is_full() {
     shown "/run full: watched, saved, started on another node; same boot"
 }
 
+# A log that keeps growing takes whatever space a stop frees.
+run_keeps_filling() {
+    local writer
+    say "--- /run is full, and a process keeps appending"
+    maintenance true
+    ready
+    fill_run n1
+    # shellcheck disable=SC2016 # for the node's shell
+    writer=$(on n1 sh -c 'nice -n -20 sh -c "while :; do printf %4096s; done" >>/run/full 2>/dev/null & echo $!')
+    [[ $(code n1 stop) == 0 ]] || die "stop: $(<"$QM_LAB_DIR/out")"
+    on n1 kill "$writer"
+    empty_run n1
+    [[ $(vm_record vm1 state) == SAVED ]] || die "not saved: $(<"$QM_LAB_DIR/out")"
+    must n1 vm1 start
+    vm_same_boot vm1
+    maintenance false
+    shown "/run keeps filling: saved; same boot"
+}
+
 # The same action with less and less, until it cannot even say so.
 limited() { # OPTION VALUES ACTION GOOD [VAR=VALUE...]
     local option=$1 value code codes=''
@@ -522,7 +541,7 @@ if [[ ${#CASES[@]} -eq 0 ]]; then
     every=(gate_dies_under_load
         killed_monitor killed_migrate_to killed_migrate_from killed_start
         gate_without_descriptors daemon_without_descriptors by_hand run_is_full
-        nothing_left killed_stop gate_hangs)
+        run_keeps_filling nothing_left killed_stop gate_hangs)
     CASES=(gate_dies_under_load killed_migrate_to killed_stop)
     mapfile -t more < <(printf '%s\n' "${every[@]}" "${CASES[@]}" | sort | uniq -u)
     ! wants_all "${more[@]}" || CASES=("${every[@]}")

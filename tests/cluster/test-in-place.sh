@@ -207,6 +207,34 @@ step_block_device() {
     exec 9<&-
 }
 
+is_shielded() {
+    on n1 grep -q web.img /proc/mounts
+}
+
+# It cleans up the dead QEMU while the guest runs on n2.
+step_libvirtd_returns() {
+    local pid boot
+    boot_plain
+    protect
+    pid=$(qemu_pid) boot=$(guest_boot_id web)
+    at_release :
+    lab libvirtd n1 stop
+    on n1 kill -KILL "$pid"
+    lab_wait_until 180 on n2 test -e /run/libvirt/qemu/web.pid || die "no failover"
+    cluster_idle
+    guest_wait_ticks web 5 60 || die "web does not tick"
+    [[ $(guest_boot_id web) != "$boot" ]] || die "it was not booted"
+    vm_remember web
+    lab libvirtd n1 start
+    lab_wait_until 60 test -s "$QM_LAB_DIR/owner" || die "libvirt has not cleaned up"
+    [[ $(<"$QM_LAB_DIR/owner") != root ]] || die "root has the file"
+    unharmed
+    lab_wait_until 60 is_false is_shielded || die "the file is still read-only on n1"
+    on n1 crm_resource --cleanup
+    cluster_idle
+    retire
+}
+
 step_failover() {
     boot_plain
     protect
@@ -221,7 +249,8 @@ VM_VAULT[web]=$(lab lun create web-vault 512M)
 vm_disk_create web file >/dev/null
 chmod 600 "$QM_LAB_DIR/shared/web.img"
 [[ $# -gt 0 ]] ||
-    set -- there_and_back first_migration unshielded killed_source direct tpm block_device failover
+    set -- there_and_back first_migration unshielded killed_source direct tpm block_device \
+        libvirtd_returns failover
 for step; do
     say "--- ${step//_/ }"
     "step_$step"

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "unit.h"
-#include "engine/engine-private.h"
+#include "engine/action/stop-steps.h"
 #include "engine/job-record.h"
 
 #define VAULT "/vm/vault"
@@ -58,6 +58,7 @@ ends_the_worker(void **state)
                    .action = "stop",
                    .cluster = (qm_cluster *) &nobody};
     qm_local note = {.name = "web"}; /* a start was cut off */
+    qm_stopping s = {.e = &e};
     int status;
     pid_t pid;
 
@@ -65,7 +66,10 @@ ends_the_worker(void **state)
     CHECK_OK(qm__local_write(VAULT, &note, &err));
     pid = start_worker();
     qm__timeouts_for(10000, qm__now(), &e.t);
-    CHECK_OK(qm__engine_stop_blind(&e, &err));
+    s.vm = note;
+    CHECK_OK(qm__stop_power_off(&s, &err));
+    CHECK_OK(qm__stop_release(&s, &err));
+    assert_true(s.done);
     assert_int_equal(waitpid(pid, &status, WNOHANG), pid);
     assert_true(WIFSIGNALED(status));
     qm__lock_release(e.lock);

@@ -623,6 +623,13 @@ check_PROGRAMS += tests/unit/lifecycle-doc
 tests_unit_lifecycle_doc_SOURCES = tests/unit/lifecycle-doc.c
 tests_unit_lifecycle_doc_LDADD = src/libqmcore.la
 
+check_PROGRAMS += tests/unit/stop_table_test
+TESTS += tests/unit/stop_table_test
+tests_unit_stop_table_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/stop-table-doc
+tests_unit_stop_table_doc_LDADD = src/libqmcore.la
+
 check_PROGRAMS += tests/unit/job-table-doc
 tests_unit_job_table_doc_LDADD = src/libqmcore.la
 

@@ -62,12 +62,6 @@ fetch_vault_secret(qm_engine *e, GError **error)
 }
 
 static bool
-open_cluster(qm_engine *e, GError **error)
-{
-    return qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster, error);
-}
-
-static bool
 open_vault(qm_engine *e, GError **error)
 {
     qm_vault_params params = {
@@ -145,7 +139,8 @@ bool
 qm__engine_open(qm_engine *e, GError **error)
 {
     return qm_url_parse(e->params.vault, &e->url, error) &&
-           open_cluster(e, error) && qm__engine_recall_mount(e, error) &&
+           qm__engine_need_cluster(e, error) &&
+           qm__engine_recall_mount(e, error) &&
            qm__engine_need_mount(e, 0, error) && fetch_vault_secret(e, error) &&
            open_and_copy_vault(e, error) && open_libvirt(e, error);
 }
@@ -154,7 +149,7 @@ bool
 qm__engine_open_patiently(qm_engine *e, GError **error)
 {
     return qm_url_parse(e->params.vault, &e->url, error) &&
-           patiently(e, false, open_cluster, error) &&
+           patiently(e, false, qm__engine_need_cluster, error) &&
            patiently(e, false, qm__engine_find_mount, error) &&
            qm__engine_need_mount(
                e, MIN(qm__deadline_in(MOUNT_AT_MOST), e->t.storage), error) &&
@@ -171,7 +166,6 @@ end_jobs(qm_engine *e)
     g_clear_pointer(&e->save.written, qm__image_writer_free);
     g_clear_pointer(&e->save.nodes, g_array_unref);
     e->save.old_node = NULL;
-    g_clear_pointer(&e->save.was_full, qm__mount_unref);
     g_clear_pointer(&e->migration.hints, qm__hints_free);
     g_clear_pointer(&e->migration.purpose, g_free);
     g_clear_pointer(&e->migration.switchover, qm__lock_release);

@@ -1,21 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Without its file server a guest can be neither saved nor shut down, and its
- * QEMU may be unable to exit.  Killing it loses the memory, and a failed stop
- * gets the node fenced.  So the stop sets a hold (pacemaker/edit/stop-hold.h)
- * and fails.  Pacemaker then starts the VM nowhere else, and quickmigd clears
- * the failure when the server is back.
+ * A failed stop would get the node fenced.  So a stop that has to wait sets a
+ * hold (pacemaker/edit/stop-hold.h) and fails.  Pacemaker then starts the VM
+ * nowhere else, and quickmigd clears the failure when the obstacle is gone.
  *
- * A single request that hangs counts as an outage, too.  It keeps the vault
- * locked, perhaps from another node, while the server answers all others.  So
- * does a full file system, on which the guest could not finish its shutdown,
- * and a libvirtd that is stopped or hangs.
- *
- * /var/lib/quickmig/postponed/RESOURCE holds "UUID PATH", and is written
+ * /var/lib/quickmig/postponed/RESOURCE holds "UUID AWAITED", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
- * null if there was no QEMU.  PATH is the mount, the locked vault, or
- * "libvirt:URI"; it is empty if the stop waits for a disk or for a failover.
+ * null if there was no QEMU.  If /var is full or read-only, it is in /run.
  */
 #include "config.h"
 #include <string.h>
@@ -23,31 +15,33 @@
 #include <uuid/uuid.h>
 #include "base/uuid-text.h"
 #include "base/fail.h"
+#include "base/key-file.h"
 #include "base/refuse.h"
-#include "engine/migrate/direct/switchover.h"
 #include "engine/engine-private.h"
 #include "virt/stall.h"
 #include "pacemaker/change.h"
 #include "pacemaker/edit/stop-hold.h"
 #include "postpone.h"
 #include "engine/outage/share-outage.h"
-#include "engine/state/stop-request.h"
 #include "base/cause.h"
 #include "base/daemon.h"
 #include "engine/give-way.h"
 #include "engine/outage/libvirt-outage.h"
 #include "engine/outage/lost-disks.h"
 
-#define LIBVIRT        "libvirt:"
-#define POLL           (500 * QM_MS)
-#define POWEROFF_POLLS 6  /* between two queries of the CIB */
-#define RECORDED_S     10 /* until Pacemaker has recorded the failure */
+#define POLL       (500 * QM_MS)
+#define RECORDED_S 10 /* until Pacemaker has recorded the failure */
 
-/* @resource NULL: the directory. */
+#define marker_in(dir, resource)                                               \
+    g_build_filename(dir, "postponed", resource, NULL)
+
 static char *
 marker_path(const char *resource)
 {
-    return g_build_filename(qm__state_dir(), "postponed", resource, NULL);
+    g_autofree char *spare = marker_in(qm__run_dir(), resource);
+
+    return marker_in(access(spare, F_OK) == 0 ? qm__run_dir() : qm__state_dir(),
+                     resource);
 }
 
 static bool
@@ -65,8 +59,8 @@ decline(const qm_record *record, void *unused, GError **error)
     return qm__refuse(error, "only its lock was tested");
 }
 
-static bool
-is_locked_vault(const char *path)
+bool
+qm__vault_is_locked(const char *path)
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
@@ -80,105 +74,75 @@ is_locked_vault(const char *path)
 
 /* --- the stop ------------------------------------------------------------ */
 
+/* An empty one needs no space, and only causes retries that are too early. */
 static bool
 write_marker(const char *resource, const uint8_t *uuid, const char *awaited,
              GError **error)
 {
     static const uuid_t none;
-    g_autofree char *dir = marker_path(NULL), *path = marker_path(resource);
+    g_autofree char *path = marker_in(qm__state_dir(), resource);
+    g_autofree char *spare = marker_in(qm__run_dir(), resource);
     g_autofree char *text =
         g_strconcat(QM_UUID_TEXT(qm__vm_started(uuid) != 0 ? uuid : none), " ",
                     awaited, NULL);
 
-    (void) g_mkdir_with_parents(dir, 0700); /* else the write fails */
-    return g_file_set_contents(path, text, -1, error);
+    (void) unlink(spare); /* usually there is none */
+    return qm__store_text(path, text, NULL) ||
+           qm__store_text(spare, text, NULL) ||
+           qm__store_text(spare, "", error);
 }
 
-/* A blocked resource would keep its node from shutting down. */
+/* A blocked resource would keep its node from shutting down.  Where the lock
+ * cannot be taken at all, /run is read-only, and nobody removes a hold. */
 static bool
 set_hold(qm_engine *e, const uint8_t *uuid, const char *awaited, GError **error)
 {
     int64_t deadline = qm__engine_call(e, e->began + e->t.action);
     g_autoptr(qm_lock) lock = NULL;
-    g_autofree char *marker = marker_path(e->resource);
+    g_autoptr(GError) why = NULL;
+    g_autofree char *marker = NULL;
     bool leaving;
 
-    if (!qm__cluster_shutting_down(e->cluster, deadline, &leaving, error))
+    if (!qm__engine_need_cluster(e, error) ||
+        !qm__cluster_shutting_down(e->cluster, deadline, &leaving, error))
         return false;
     if (leaving)
         return qm__refuse(error, "this node is shutting down");
-    if (!lock_hold(e->resource, deadline, &lock, error) ||
-        !write_marker(e->resource, uuid, awaited, error) ||
+    if (!lock_hold(e->resource, deadline, &lock, &why) &&
+        why->code == QM_ERROR_BUSY)
+        return qm__propagate(error, &why);
+    if (!write_marker(e->resource, uuid, awaited, error) ||
         !qm__stop_hold_set(e->resource, qm__cluster_self(e->cluster), deadline,
                            error))
         return false;
+    marker = marker_path(e->resource);
     (void) utimensat(AT_FDCWD, marker, NULL, 0); /* RECORDED_S begins */
     return true;
 }
 
-/* Only a failed stop gets a node fenced while it shuts down. */
-static bool
-fail_for_fencing(qm_engine *e, const char *cause, GError **error)
+bool
+qm__stop_postpone(qm_engine *e, const qm_local *vm, const char *awaited,
+                  const char *cause, GError **error)
 {
-    if (!qm__engine_awaits_fencing(e))
-        return false;
-    e->job.postponed = true;
-    g_clear_error(error);
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "%s: this node has to be fenced for the failover", cause);
-    return true;
-}
-
-/* True: the stop has to fail, and @error is replaced.  @awaited: see PATH
- * above. */
-static bool
-postpone(qm_engine *e, const qm_local *vm, const char *awaited,
-         const char *cause, GError **error)
-{
+    g_autofree char *text = g_strconcat("its stop is postponed: ", cause, NULL);
     g_autoptr(GError) why = NULL;
-    g_autofree char *text = NULL;
 
-    if (e->resource == NULL || e->cluster == NULL)
-        return false;
-    if (!set_hold(e, vm->uuid, awaited, &why)) {
-        qm__engine_report(e, "stop", "%s, and the stop cannot be postponed: %s",
-                          cause, why->message);
-        return fail_for_fencing(e, cause, error);
+    if (set_hold(e, vm->uuid, awaited, &why)) {
+        if (*awaited != '\0' && !g_str_has_prefix(awaited, QM_AWAITS_LIBVIRT))
+            (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE,
+                                 text);
+        qm__reconcile_request();
+        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                    "%s; quickmigd retries it", text);
+    } else if (qm__engine_awaits_fencing(e)) {
+        /* Only a failed stop gets a node fenced while it shuts down. */
+        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                    "%s: this node has to be fenced for the failover", cause);
+    } else {
+        return qm__propagate(error, &why);
     }
     e->job.postponed = true;
-    text = g_strconcat("its stop is postponed: ", cause, NULL);
-    if (*awaited != '\0' && !g_str_has_prefix(awaited, LIBVIRT))
-        (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE,
-                             text);
-    qm__reconcile_request();
-    g_clear_error(error);
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "%s; quickmigd retries it",
-                text);
     return true;
-}
-
-static bool
-postpone_for_server(qm_engine *e, const qm_local *vm, const qm_mount *m,
-                    GError **error)
-{
-    g_autofree char *cause =
-        e->start.locked_out
-            ? g_strdup_printf("its vault on %s (%s) is still locked", m->dir,
-                              m->source)
-            : qm__mount_outage_text(m);
-
-    return postpone(e, vm, e->start.locked_out ? e->params.vault : m->dir,
-                    cause, error);
-}
-
-static bool
-postpone_for_space(qm_engine *e, const qm_local *vm, const qm_mount *m,
-                   GError **error)
-{
-    g_autofree char *cause =
-        g_strdup_printf("%s (%s) is full", m->dir, m->source);
-
-    return postpone(e, vm, m->dir, cause, error);
 }
 
 bool
@@ -186,10 +150,15 @@ qm__stop_postpone_for_failover(qm_engine *e, GError **why)
 {
     g_autofree char *cause = g_strdup_printf(
         "%s: %s", qm__cause_text(QM_CAUSE_GIVES_WAY), (*why)->message);
+    g_autoptr(GError) outcome = NULL;
     qm_local vm;
 
-    return qm__daemon_runs() && qm__engine_identify(e, &vm) &&
-           postpone(e, &vm, "", cause, why);
+    if (!qm__daemon_runs() || !qm__engine_identify(e, &vm) ||
+        !qm__stop_postpone(e, &vm, "", cause, &outcome))
+        return false;
+    g_clear_error(why);
+    *why = g_steal_pointer(&outcome);
+    return true;
 }
 
 bool
@@ -203,288 +172,18 @@ qm__stop_give_way(qm_engine *e, GError **why)
             qm__stop_postpone_for_failover(e, why));
 }
 
-/* NULL: it answers, or there is no time left to find out. */
-static GError *
-ask_libvirt(const qm_engine *e, const uint8_t *uuid)
-{
-    int64_t deadline =
-        MIN(qm__deadline_in(QM_LIBVIRT_HANGS), qm__engine_half(e));
-    GError *why = NULL;
-
-    if (qm__remaining(deadline) >= QM_S)
-        (void) qm__libvirt_answers(e->params.hypervisor, uuid, deadline, &why);
-    return why;
-}
-
-static bool
-is_libvirt_blocked(const qm_engine *e, const uint8_t *uuid)
-{
-    g_autoptr(GError) why = ask_libvirt(e, uuid);
-
-    return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
-}
-
-/* Also after an outage that has ended: it may have used up the action's time.
- */
-static bool
-postpone_for_libvirt(qm_engine *e, const qm_local *vm, GError **error)
-{
-    g_autoptr(GError) why =
-        e->libvirt_was_away ? NULL : ask_libvirt(e, vm->uuid);
-    g_autofree char *awaited = g_strconcat(LIBVIRT, e->params.hypervisor, NULL);
-
-    return (e->libvirt_was_away || why != NULL) &&
-           postpone(e, vm, awaited, "libvirt does not answer", error);
-}
-
-bool
-qm__stop_lacks_libvirt(qm_engine *e)
-{
-    g_autoptr(GError) why = NULL;
-    qm_local vm;
-
-    if (!qm__engine_is_patient(e) && qm__engine_identify(e, &vm))
-        why = ask_libvirt(e, vm.uuid);
-    return why != NULL;
-}
-
-/* An outage that has just ended may have used up the action's time. */
-static qm_mount *
-find_cause(const qm_engine *e, const uint8_t *uuid)
-{
-    qm_mount *hung = qm__share_past_outage();
-
-    if (hung == NULL && e->start.locked_out)
-        hung = qm__remote_mount(e->params.vault);
-    if (hung == NULL)
-        hung = qm__outage_of_vm(uuid, e->params.vault);
-    if (hung == NULL && is_libvirt_blocked(e, uuid))
-        hung = qm__outage_of_node();
-    return hung;
-}
-
-/* quickmig poweroff names the record's generation, which may be unreadable. */
-static bool
-is_poweroff(qm_engine *e, const qm_local *vm)
-{
-    if (e->record.generation == 0)
-        e->record.generation = vm->generation;
-    (void) qm__stop_request_apply(e); /* it sets stop_action */
-    return e->params.stop_action == QM_STOP_POWEROFF;
-}
-
-static bool
-awaits_disk(const qm_engine *e)
-{
-    g_auto(qm_local) note = {0};
-
-    return e->params.on_storage_loss != QM_ON_LOSS_AUTO &&
-           qm__local_read(e->params.vault, &note, NULL) &&
-           qm__known_loss(&note) != QM_LOSS_NONE &&
-           qm__vm_started(note.uuid) != 0;
-}
-
-static bool
-postpone_for_disk(qm_engine *e, GError **error)
-{
-    qm_local vm;
-
-    return qm__engine_identify(e, &vm) && !is_poweroff(e, &vm) &&
-           qm__engine_need_cluster(e, NULL) &&
-           postpone(e, &vm, "", "one of its disks is unreachable", error);
-}
-
-/* The kernel may hold writes of a QEMU that has ended.  Its image locks usually
- * keep other nodes away until the server has those writes, or rejects them. */
-static bool
-await_unlocked_files(qm_engine *e, GError **error)
-{
-    g_autoptr(qm_mount) hung = NULL;
-    qm_local vm;
-
-    if (!qm__engine_identify(e, &vm) || vm.generation == 0)
-        return true;
-    while ((hung = qm__outage_without_locks(e->params.vault)) != NULL) {
-        if (!qm__engine_is_patient(e) && qm__engine_need_cluster(e, NULL) &&
-            postpone_for_server(e, &vm, hung, error))
-            return false;
-        if (!qm__poll_again(2 * POLL, e->t.work))
-            return qm__fail(error, QM_ERROR_TIMEOUT,
-                            "%s has no locks and does not respond, so the "
-                            "guest's writes may still arrive",
-                            hung->dir);
-        g_clear_pointer(&hung, qm__mount_unref);
-    }
-    return true;
-}
-
-bool
-qm__stop_await_disks(qm_engine *e, GError **error)
-{
-    while (awaits_disk(e)) {
-        if (!qm__engine_is_patient(e))
-            return !postpone_for_disk(e, error);
-        g_usleep(POLL);
-    }
-    return await_unlocked_files(e, error);
-}
-
-bool
-qm__stop_await_server(qm_engine *e, GError **error)
-{
-    if (qm__guest_mounts_are_healthy(qm__engine_uuid(e)))
-        return true;
-    for (;;) {
-        g_autoptr(qm_mount) hung = qm__outage_of_guest(qm__engine_uuid(e));
-
-        if (hung == NULL) {
-            e->save.was_full = qm__full_mount_of_guest(qm__engine_uuid(e));
-            return true;
-        }
-        if (!qm__engine_is_patient(e))
-            return qm__stop_may_lose_memory(e, error);
-        g_usleep(POLL);
-    }
-}
-
-/* The source of a direct migration also answers for the guest that waits on the
- * destination, until it has committed. */
-static bool
-has_memory_at_stake(const qm_local *vm)
-{
-    return qm__vm_started(vm->uuid) != 0 ||
-           qm__switchover_is_ours(vm->uuid, vm->generation);
-}
-
-/* A guest with working disks can shut down without its vault. */
-bool
-qm__stop_may_lose_memory(qm_engine *e, GError **error)
-{
-    g_autoptr(qm_mount) hung = NULL, full = NULL;
-    qm_local vm;
-
-    if (!qm__engine_identify(e, &vm) || !has_memory_at_stake(&vm))
-        return true;
-    if (awaits_disk(e) && postpone_for_disk(e, error))
-        return false;
-    hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
-                                                 : qm__outage_of_guest(vm.uuid);
-    if (hung == NULL) {
-        /* Space that was freed meanwhile came too late for this attempt. */
-        full = e->save.was_full != NULL ? g_steal_pointer(&e->save.was_full)
-                                        : qm__full_mount_of_guest(vm.uuid);
-        return is_poweroff(e, &vm) ||
-               !(full != NULL ? postpone_for_space(e, &vm, full, error)
-                              : postpone_for_libvirt(e, &vm, error));
-    }
-    if (!is_poweroff(e, &vm))
-        return !postpone_for_server(e, &vm, hung, error);
-    /* If QEMU cannot exit, there has to be time left to postpone. */
-    e->t.end =
-        MIN(e->t.end, qm__deadline_in(MIN(QM_OUTAGE_PATIENCE, e->t.call)));
-    return true;
-}
-
-static bool
-await_space(qm_engine *e, const qm_local *vm, const qm_mount *m, uint64_t bytes,
-            int64_t until, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-    bool waits = qm__job_may_continue(e, &why);
-
-    for (unsigned polls = 0; waits; polls++) {
-        if (qm__has_space(m->dir, bytes))
-            return true;
-        if (polls == 0)
-            qm__engine_report(e, "stop", "waiting for space on %s (%s)", m->dir,
-                              m->source);
-        waits = (polls % POWEROFF_POLLS != 0 || !is_poweroff(e, vm)) &&
-                qm__job_wait(e, POLL, until, &why) == QM_WAIT_DONE;
-    }
-    if (why == NULL)
-        return false;
-    g_clear_error(error);
-    return qm__propagate(error, &why);
-}
-
-/* A guest whose own disks are full cannot shut down either, so it waits
- * longer than one that only lacks space for its vault. */
-bool
-qm__stop_await_space(qm_engine *e, GError **error)
-{
-    int64_t until = qm__engine_half(e);
-    g_autoptr(qm_mount) earlier = g_steal_pointer(&e->save.was_full);
-    g_autoptr(qm_mount) full = NULL, vault = NULL;
-    qm_local vm;
-
-    if (!qm__engine_identify(e, &vm))
-        return false;
-    full = qm__full_mount_of_guest(vm.uuid);
-    if (full != NULL)
-        return !is_poweroff(e, &vm) &&
-               !postpone_for_space(e, &vm, full, error) &&
-               await_space(e, &vm, full, 0, until, error);
-    if (g_error_matches(*error, QM_ERROR, QM_ERROR_NO_SPACE))
-        vault = qm__remote_mount(e->params.vault);
-    if (vault == NULL)
-        return earlier != NULL;
-    /* The failed image has been freed.  With no more space than that, another
-     * save would only fill the file system again, and pause its guests. */
-    return await_space(e, &vm, vault, e->save.failed_bytes,
-                       MIN(until, qm__deadline_in(QM_OUTAGE_PATIENCE)), error);
-}
-
-bool
-qm__stop_may_drop_arrival(qm_engine *e, GError **error)
-{
-    qm_switchover_guest guest;
-    bool member;
-
-    if (e->record.state != QM_STATE_SAVING || !qm__vault_has_lock(e->vault) ||
-        e->record.target.id != qm__cluster_self(e->cluster)->id ||
-        !qm__switchover_see_guest(e, &guest, NULL) ||
-        guest != QM_GUEST_PAUSED ||
-        !qm__cluster_is_member(e->cluster, e->record.owner.id, &member, NULL) ||
-        !member)
-        return true;
-    e->start.locked_out = is_locked_vault(e->params.vault);
-    return !e->start.locked_out || qm__stop_may_lose_memory(e, error);
-}
-
-/* Else fencing costs nothing, and frees the VM. */
-static bool
-node_has_guests(void)
-{
-    g_autoptr(GArray) uuids = NULL;
-
-    return !qm__vm_processes(&uuids, NULL) || uuids->len > 0;
-}
-
-bool
-qm__stop_failed(qm_engine *e, GError **error)
-{
-    g_autoptr(qm_mount) hung = NULL;
-    qm_local vm;
-
-    if (e->job.postponed || !qm__engine_identify(e, &vm))
-        return false;
-    hung = find_cause(e, vm.uuid);
-    if (hung != NULL) /* if this fails, the node is fenced */
-        (void) postpone_for_server(e, &vm, hung, error);
-    else if (node_has_guests())
-        (void) postpone_for_libvirt(e, &vm, error);
-    return false;
-}
-
 /* --- afterwards ---------------------------------------------------------- */
 
 GStrv
 qm__postponed_stops(void)
 {
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    g_autofree char *path = marker_path(NULL);
+    g_autofree char *kept = marker_in(qm__state_dir(), NULL);
+    g_autofree char *spare = marker_in(qm__run_dir(), NULL);
 
-    QM_EACH_FILE (name, path)
+    QM_EACH_FILE (name, kept)
+        g_strv_builder_add(names, name);
+    QM_EACH_FILE (name, spare)
         g_strv_builder_add(names, name);
     return g_strv_builder_end(names);
 }
@@ -514,13 +213,13 @@ can_succeed(const char *marker)
     }
     if (*awaited == '\0')
         return true;
-    if (g_str_has_prefix(awaited, LIBVIRT)) {
-        awaited += strlen(LIBVIRT);
+    if (g_str_has_prefix(awaited, QM_AWAITS_LIBVIRT)) {
+        awaited += strlen(QM_AWAITS_LIBVIRT);
         return qm__libvirt_answers(*awaited != '\0' ? awaited : NULL, uuid,
                                    qm__deadline_in(2 * QM_S), NULL);
     }
     return (full == NULL || strcmp(full->dir, awaited) != 0) &&
-           qm__path_responds(awaited, NULL) && !is_locked_vault(awaited);
+           qm__path_responds(awaited, NULL) && !qm__vault_is_locked(awaited);
 }
 
 static bool

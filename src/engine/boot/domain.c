@@ -15,6 +15,7 @@
 #include "engine/fencing/file/fencing-file.h"
 #include "engine/outage/share-outage.h"
 #include "engine/access/file/file-owners.h"
+#include "engine/access/file/file-shield.h"
 
 #define PATIENCE  (2 * QM_S) /* with libvirt's destroying */
 #define EXIT_POLL (50 * QM_MS)
@@ -118,6 +119,8 @@ qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
                       elsewhere ? QM_KILL_NOT_OWNER : QM_KILL_LEFTOVER,
                       deadline, error);
 
+    if (ok)
+        qm__shield_lower(qm__engine_uuid(e));
     qm__files_let_go(e, files);
     if (!ok)
         return false;
@@ -127,18 +130,38 @@ qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
 }
 
 bool
-qm__engine_clear_without_libvirt(qm_engine *e, int64_t deadline)
+qm__engine_kill(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+                int64_t deadline, GError **error)
 {
-    const uint8_t *uuid = qm__engine_uuid(e);
-    int64_t until = qm__engine_call(e, deadline);
-    bool runs = true;
+    int64_t until = MIN(deadline, qm__deadline_in(e->t.call + e->t.teardown));
+    bool runs = true, shielded;
 
     if (!qm__uri_is_local(e->params.hypervisor))
-        return false;
-    (void) qm__vm_kill(uuid, QM_KILL_LEFTOVER); /* it may have ended */
+        return qm__fail(error, QM_ERROR_IO, "libvirt does not answer");
+    shielded = qm__files_shield_from_cleanup(e, uuid);
+    if (qm__vm_kill(uuid, reason) > 0)
+        qm__engine_report(e, "destroy", "QEMU killed without libvirt: %s",
+                          qm__kill_reason_text(reason));
     while (qm__vm_has_process(uuid, &runs, NULL) && runs &&
            qm__poll_again(EXIT_POLL, until))
         ;
+    if (runs)
+        return qm__fail(error, QM_ERROR_TIMEOUT, "its QEMU does not exit");
+    return shielded ||
+           qm__fail(
+               error, QM_ERROR_IO,
+               "libvirt would give its disk files to root when it returns");
+}
+
+bool
+qm__engine_clear_without_libvirt(qm_engine *e, int64_t deadline)
+{
+    g_autoptr(GError) why = NULL;
+    bool runs = !qm__engine_kill(e, qm__engine_uuid(e), QM_KILL_LEFTOVER,
+                                 deadline, &why) &&
+                (!qm__uri_is_local(e->params.hypervisor) ||
+                 why->code == QM_ERROR_TIMEOUT);
+
     if (!runs)
         release_disks(e, deadline);
     return !runs;

@@ -9,6 +9,7 @@
 #include "base/key-file.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "engine/access/file/file-owners.h"
 #include "events/event-log.h"
 #include "libvirt-outage.h"
 
@@ -78,6 +79,7 @@ qm__libvirt_outage_expire(void)
     g_autofree char *self = NULL;
     outage o = {0};
 
+    qm__files_end_shields();
     if (!qm__keys_load(path, NOTE, keys, &o) ||
         ((o.reported || o.lost_domain) && !is_over(&o)))
         return;

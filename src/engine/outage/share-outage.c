@@ -44,12 +44,6 @@ qm__has_space(const char *path, uint64_t bytes)
            qm__space_available(&fs) >= bytes + FULL_BELOW;
 }
 
-static qm_mount *
-trouble_at(const char *path)
-{
-    return qm__has_space(path, 0) ? NULL : qm__remote_mount(path);
-}
-
 /* Applies @check once to each remote mount that the guest uses. */
 static qm_mount *
 find_for_guest(const uint8_t *uuid, bool only_writable,
@@ -79,14 +73,6 @@ qm_mount *
 qm__full_mount_of_guest(const uint8_t *uuid)
 {
     return find_for_guest(uuid, true, full_at);
-}
-
-bool
-qm__guest_mounts_are_healthy(const uint8_t *uuid)
-{
-    g_autoptr(qm_mount) suspect = find_for_guest(uuid, false, trouble_at);
-
-    return suspect == NULL;
 }
 
 /* A QEMU that is starting or exiting waits for files that it does not list. */
@@ -186,8 +172,8 @@ qm__engine_awaits_fencing(const qm_engine *e)
                                   qm__engine_call(e, e->t.end));
 }
 
-/* A guest whose disks hang cannot shut down, so the stop would end no sooner.
- */
+/* A guest whose disks hang cannot shut down, so the stop would end no sooner,
+ * unless a save has paused it: then it is not asked to. */
 static bool
 can_hasten_failover(qm_engine *e)
 {
@@ -196,7 +182,7 @@ can_hasten_failover(qm_engine *e)
 
     if (!qm__engine_delays_fencing(e))
         return false;
-    if (qm__engine_identify(e, &vm))
+    if (qm__engine_identify(e, &vm) && !qm__pause_is_ours(vm.uuid))
         hung = qm__outage_of_guest(vm.uuid);
     return hung == NULL || qm__engine_awaits_fencing(e);
 }

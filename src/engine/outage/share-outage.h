@@ -26,8 +26,6 @@ qm_mount *qm__outage_of_node(void);
 qm_mount *qm__full_mount_of_guest(const uint8_t *uuid);
 /* Does it respond, and could it store @bytes more without being full? */
 bool qm__has_space(const char *path, uint64_t bytes);
-/* Do all of the guest's mounts respond and have space?  Takes one pass. */
-bool qm__guest_mounts_are_healthy(const uint8_t *uuid);
 
 /* Only the VM's UUID and generation.  False: this node has never seen the VM.
  */

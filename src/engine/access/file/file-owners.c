@@ -15,6 +15,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <uuid/uuid.h>
+#include "base/each.h"
 #include "base/file-system.h"
 #include "base/share.h"
 #include "domain/edit/disk-label.h"
@@ -261,6 +263,71 @@ qm__files_survive_migration(const qm_engine *e)
     return true;
 }
 
+/* --- a domain that ends while libvirt does not answer -------------------- */
+
+#define CLEANUP "cleanup" /* note: the name of such a domain */
+
+static char *
+status_path(const char *name)
+{
+    return g_strdup_printf(QM_LIBVIRT_STATUS_DIR "/%s.xml", name);
+}
+
+/* libvirt cleans up by its status file, so that has the labels that count. */
+bool
+qm__files_shield_from_cleanup(const qm_engine *e, const uint8_t *uuid)
+{
+    g_autofree char *path = NULL, *status = NULL;
+    g_autoptr(GPtrArray) layers = NULL;
+    g_auto(qm_local) note = {0};
+    g_auto(GStrv) files = NULL;
+    char *xml, *end;
+
+    if (!qm__libvirt_changes_owners(e) || !qm__local_find_vm(uuid, &note))
+        return true;
+    path = status_path(note.name);
+    if (!g_file_get_contents(path, &status, NULL, NULL))
+        return access(path, F_OK) != 0;
+    if ((xml = strstr(status, "<domain ")) == NULL ||
+        (end = g_strrstr(xml, "</domstatus>")) == NULL)
+        return true; /* libvirt cannot read it either */
+    *end = '\0';
+    if (!qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
+        return false;
+    QM_EACH_IN (const qm_disk, l, layers) {
+        g_autofree char *unlabeled =
+            is_remote_disk(l) ? qm__label_keep(xml, l->target, "dac") : NULL;
+
+        if (unlabeled != NULL)
+            qm__strv_append(&files, l->path);
+    }
+    return files == NULL || (qm__note_write(uuid, CLEANUP, note.name, NULL) &&
+                             qm__shield_raise(uuid, files));
+}
+
+/* libvirt removes the status file after it has restored the labels. */
+void
+qm__files_end_shields(void)
+{
+    g_autofree char *vms = g_build_filename(qm__run_dir(), "vm", NULL);
+
+    QM_EACH_FILE (dir, vms) {
+        g_autofree char *name = NULL, *status = NULL, *slot = NULL;
+        g_autoptr(qm_lock) lock = NULL;
+        uuid_t uuid;
+
+        if (uuid_parse(dir, uuid) != 0 ||
+            (name = qm__note_read(uuid, CLEANUP)) == NULL)
+            continue;
+        status = status_path(name);
+        slot = qm__slot_path(uuid, QM_SLOT_GUEST);
+        if (access(status, F_OK) != 0 &&
+            qm__lock_take(slot, "the VM", 0, &lock, NULL) &&
+            qm__shield_lower(uuid))
+            qm__note_remove(uuid, CLEANUP);
+    }
+}
+
 /* --- all others ---------------------------------------------------------- */
 
 typedef struct {
@@ -363,7 +430,6 @@ qm__files_hold(qm_engine *e)
 void
 qm__files_let_go(qm_engine *e, GArray *files)
 {
-    qm__shield_lower(qm__engine_uuid(e));
     QM_EACH_ITEM (const held, file, files) {
         g_autofree char *path = path_of(file);
         struct stat st;

@@ -23,6 +23,11 @@ bool qm__libvirt_changes_owners(const qm_engine *e);
  * that keep libvirt from taking them back; NULL: unchanged.  The caller frees.
  */
 char *qm__files_claim(qm_engine *e, const char *xml);
+/* Before a domain ends without libvirt, which cleans it up when it returns:
+ * another node may be using its files by then.  False: they are not safe. */
+bool qm__files_shield_from_cleanup(const qm_engine *e, const uint8_t *uuid);
+/* Ends that for the domains that libvirt has cleaned up. */
+void qm__files_end_shields(void);
 /* Before a domain ends whose VM goes on elsewhere, and after that: files of its
  * disks keep their owner.  Never NULL. */
 GArray *qm__files_hold(qm_engine *e);

@@ -88,7 +88,7 @@ qm__shield_raise(const uint8_t *uuid, GStrv paths)
            for_all(paths, run_mount);
 }
 
-void
+bool
 qm__shield_lower(const uint8_t *uuid)
 {
     g_autofree char *list = qm__vm_path(uuid, NAME);
@@ -98,4 +98,5 @@ qm__shield_lower(const uint8_t *uuid)
         mounts_are_global())
         (void) unlink(list); /* else it is lowered again */
     qm__keys_clear(keys, &s);
+    return access(list, F_OK) != 0;
 }

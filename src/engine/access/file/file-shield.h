@@ -13,7 +13,7 @@
 
 /* Only for a QEMU that will never run again.  False: some are not shielded. */
 bool qm__shield_raise(const uint8_t *uuid, GStrv paths);
-/* Also after a process that was killed. */
-void qm__shield_lower(const uint8_t *uuid);
+/* Also after a process that was killed.  False: it has to be repeated. */
+bool qm__shield_lower(const uint8_t *uuid);
 
 #endif
