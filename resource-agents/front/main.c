@@ -13,10 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 #include "resource-agents/launch.h"
 
 #define NAME        "quickmig-front"
+#define TIMEOUT     "OCF_RESKEY_CRM_meta_timeout"
 #define ERR_GENERIC 1 /* OCF 1.1, "Return codes" */
 
 /* A health check may run a command of the administrator's, and an action that
@@ -42,12 +44,38 @@ rename_self(char *path)
     (void) snprintf(path, length + 1, NAME);
 }
 
+static long long
+now_ms(void)
+{
+    struct timespec t;
+
+    (void) clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * 1000LL + t.tv_nsec / 1000000;
+}
+
+/* A stop that fails gets the node fenced, so it starts over in the time that is
+ * left. */
+static bool
+may_repeat(const char *action, long long used_ms)
+{
+    const char *timeout = getenv(TIMEOUT);
+    long long left =
+        (timeout != NULL ? strtoll(timeout, NULL, 10) : 0) - used_ms;
+    char text[32];
+
+    (void) snprintf(text, sizeof text, "%lld", left);
+    return strcmp(action, "monitor") == 0 ||
+           (strcmp(action, "stop") == 0 && left > 0 &&
+            setenv(TIMEOUT, text, 1) == 0);
+}
+
 /* Returns the exit code, or -1: the agent has to be executed.  The child's exit
  * is awaited, too, as it releases the VM's lock. */
 static int
 launch(char **argv)
 {
     const int fds[QM_LAUNCH_FDS] = {0, 1, 2};
+    long long began = now_ms();
     qm_launched child;
     int code;
 
@@ -57,7 +85,7 @@ launch(char **argv)
     code = qm__launch_result(child.connection);
     if (code >= 0)
         (void) qm__launch_result(child.connection);
-    else if (strcmp(argv[1], "monitor") != 0) /* that one can be repeated */
+    else if (!may_repeat(argv[1], now_ms() - began))
         (void) raise(SIGKILL);
     return code;
 }
