@@ -90,7 +90,7 @@ cli_move_vm(const cli_options *o, cli_output *out, GError **error)
     g_auto(qm_move_result) r = {0};
     bool ok = qm__op_move(&o->op, &request, &r, error);
 
-    if (r.outcome == QM_MOVE_HARMFUL || r.outcome == QM_MOVE_IMPOSSIBLE)
+    if (qm__move_is_refused(&r))
         cli_effects_refusal(*error, r.effects, r.outcome == QM_MOVE_HARMFUL,
                             out->json);
     print_result(&r, out);

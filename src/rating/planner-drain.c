@@ -256,16 +256,40 @@ assess_drain(const job *j, qm_simulation *s)
         qm__impact_check_destination(j->p, s, j->vms->pdata[i]);
 }
 
+/* A move's constraint does not outweigh an infinite preference for the node,
+ * the VM's own or a colocated resource's.  Standby does, so such a VM is left
+ * to that. */
 static bool
-drain(job *j, const GArray *moves, const GPtrArray *moved, qm_simulation **ret,
+migrate_alone(job *j, GArray *moves, qm_simulation **ret, GError **error)
+{
+    for (;;) {
+        g_autoptr(qm_simulation) s = qm__simulation_copy(j->p->base);
+        bool stayed = false;
+
+        g_ptr_array_set_size(j->kept, 0);
+        if (!migrate(j, &s, moves, true, error))
+            return false;
+        QM_EACH_ITEM (qm_planned_move, m, moves)
+            if (m->alone && qm__simulation_runs_on(s, m->resource, j->node)) {
+                m->alone = false;
+                m->pinned = stayed = true;
+            }
+        if (!stayed) {
+            *ret = g_steal_pointer(&s);
+            return true;
+        }
+    }
+}
+
+static bool
+drain(job *j, GArray *moves, const GPtrArray *moved, qm_simulation **ret,
       GError **error)
 {
-    g_autoptr(qm_simulation) s = qm__simulation_copy(j->p->base);
+    g_autoptr(qm_simulation) s = NULL;
     g_autoptr(GPtrArray) pinned = NULL;
     bool done;
 
-    g_ptr_array_set_size(j->kept, 0);
-    if (!migrate(j, &s, moves, true, error))
+    if (!migrate_alone(j, moves, &s, error))
         return false;
     qm__draft_standby(qm__simulation_edit(s), j->node, true);
     pinned = constrain(s, moves, false);

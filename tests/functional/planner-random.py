@@ -26,7 +26,8 @@ def add_resources(r, c):
     c.primitive("ip", DUMMY, group)
     for vm in vms:
         meta = {key: value for key, value, chance in (
-            ("resource_stickiness", 0, 0.1), ("allow_migrate", "false", 0.1),
+            ("resource_stickiness", r.choice([0, "INFINITY"]), 0.2),
+            ("allow_migrate", "false", 0.1),
             ("priority", 5, 0.2), ("is_managed", "false", 0.02),
             ("target_role", "Stopped", 0.05)) if r.random() < chance}
         if vm == "vm1" and r.random() < 0.2:
@@ -176,6 +177,9 @@ def carry_out(r, cluster, moves, standby):
     kept = [m["resource"] for m in r.sample(moves, len(moves))
             if m["alone"] and cluster.node(m["resource"]) != m["to"]
             and migrate(cluster, m["resource"], m["to"])]
+    stayed = [m for m in moves
+              if m["alone"] and cluster.node(m["resource"]) == standby]
+    assert not standby or not stayed, f"cannot move on their own: {stayed}"
     for m in moves:
         if m["pinned"] and cluster.node(m["resource"]) != m["to"]:
             cluster.move(m["resource"], m["to"])

@@ -156,7 +156,8 @@ identify(qm_mover *v, GError **error)
     return true;
 }
 
-/* The named node, or the one with most free capacity. */
+/* The named node, or the one with most free capacity.  A drain's plan holds
+ * while it can: the other nodes' capacity is planned for other VMs. */
 static bool
 choose(qm_mover *v, char **ret_node, GError **error)
 {
@@ -165,8 +166,19 @@ choose(qm_mover *v, char **ret_node, GError **error)
                                  request->only_migrate};
     g_autoptr(qm_planner) p = NULL;
 
-    if (!qm__planner_query(v->ctx, true, &p, error) ||
-        !qm__plan_best_move(p, &query, ret_node, &v->effects, error))
+    if (!qm__planner_query(v->ctx, true, &p, error))
+        return false;
+    if (query.node != NULL &&
+        qm__planner_unfit(p, query.vm, query.node) == NULL) {
+        if (!qm__plan_move(p, &query, &v->effects, error))
+            return false;
+        if (qm__effects_can_force(v->effects, query.vm)) {
+            *ret_node = g_strdup(query.node);
+            return true;
+        }
+        g_clear_pointer(&v->effects, g_ptr_array_unref);
+    }
+    if (!qm__plan_best_move(p, &query, ret_node, &v->effects, error))
         return false;
     if (*ret_node == NULL)
         return qm__refuse(error, "no other node can run %s: see quickmig hosts",
@@ -276,8 +288,13 @@ qm__move_recheck(const qm_mover *v, const qm_planner *p, GError **error)
     g_autofree char *what = refusal(&v->job);
     g_autoptr(GPtrArray) effects = NULL;
 
-    return qm__plan_move(p, &query, &effects, error) &&
-           qm__effects_recheck(effects, v->effects, what, error);
+    if (!qm__plan_move(p, &query, &effects, error))
+        return false;
+    if (qm__effects_recheck(effects, v->effects, what, error))
+        return true;
+    if (v->request->draining)
+        v->result->outcome = QM_MOVE_HARMFUL;
+    return false;
 }
 
 bool

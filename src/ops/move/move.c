@@ -362,6 +362,13 @@ qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
     return m->error == NULL || qm__propagate(error, &m->error);
 }
 
+bool
+qm__move_is_refused(const qm_move_result *result)
+{
+    return result->outcome == QM_MOVE_HARMFUL ||
+           result->outcome == QM_MOVE_IMPOSSIBLE;
+}
+
 void
 qm__move_result_clear(qm_move_result *result)
 {

@@ -35,7 +35,8 @@ typedef struct {
     bool no_precopy;   /* do not copy memory before calling Pacemaker */
     bool force;        /* accept harmful effects */
     bool only_migrate; /* a stop and start of the VM itself is harmful */
-    /* Another node may replace @node, and the caller removes the constraint. */
+    /* Another node may replace @node.  The caller removes the constraint, and
+     * leaves a move that the scheduler rules out to the node's standby. */
     bool draining;
     /* NULL, or a CIB in which the whole batch affects no other resource. */
     const qm_cib *planned_on;
@@ -54,6 +55,8 @@ typedef struct {
  * the migration unless it is committed. */
 bool qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
                  qm_move_result *ret, GError **error);
+/* Was it refused only because of what the scheduler would do? */
+bool qm__move_is_refused(const qm_move_result *result);
 void qm__move_result_clear(qm_move_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_move_result, qm__move_result_clear)
 

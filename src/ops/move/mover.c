@@ -456,6 +456,9 @@ qm__mover_end(qm_mover *v)
     check_memory(v);
     v->result->effects = g_steal_pointer(&v->effects);
     g_clear_pointer(&v->entry, qm__op_unregister);
-    if (v->request->ended != NULL)
+    if (v->request->draining && qm__move_is_refused(v->result))
+        qm__mover_notify(v, "%s cannot move on its own: it is left to standby",
+                         v->job.name);
+    else if (v->request->ended != NULL)
         v->request->ended(v->request->opaque, v->result, v->error);
 }

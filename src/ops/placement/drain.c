@@ -40,6 +40,7 @@ typedef struct {
     GPtrArray *moved; /* resources that were moved, or that standby moves */
     char *others;     /* unprotected domains on the node; NULL: none known */
     bool others_known;
+    unsigned deferred; /* VMs that were to move on their own, and could not */
 } drain;
 
 /* --- finding VMs --------------------------------------------------------- */
@@ -125,7 +126,8 @@ is_plain(const qm_node_plan *plan)
     return true;
 }
 
-/* Moves the VMs that the plan does not leave to standby. */
+/* Moves the VMs that the plan does not leave to standby.  A move that is
+ * refused may be harmless as a part of that, which close_node() checks. */
 static bool
 move_all(drain *d, GError **error)
 {
@@ -155,10 +157,12 @@ move_all(drain *d, GError **error)
     qm__op_begin_changes(d->ctx);
     qm__op_move_all(d->ctx, batch, d->request->batch.parallel);
     done = !qm__op_cancelled(d->ctx);
-    QM_EACH_ITEM (const qm_move, m, batch)
+    QM_EACH_ITEM (const qm_move, m, batch) {
         if (m->error == NULL)
             g_ptr_array_add(d->moved, g_strdup(m->request.vm));
-    if (done && qm__batch_moved(batch) == batch->len)
+        d->deferred += qm__move_is_refused(&m->result);
+    }
+    if (done && qm__batch_moved(batch) + d->deferred == batch->len)
         return true;
     return qm__fail(error, done ? QM_ERROR_REFUSED : QM_ERROR_CANCELLED,
                     "%s is not drained: %s; it is not in standby", d->node,
@@ -422,7 +426,9 @@ close_node(drain *d, GError **error)
         !qm__planner_query(d->ctx, true, &p, error) ||
         !qm__plan_drain(p, d->node, NULL, d->moved, &rest, error) ||
         !qm__effects_recheck(rest.effects, d->result->plan.effects, what,
-                             error))
+                             error) ||
+        (d->deferred > 0 &&
+         !qm__drain_check_migrations(d->ctx, d->request, &rest, error)))
         return false;
     QM_EACH_ITEM (const qm_planned_move, m, rest.moves)
         if (!qm__ids_contain(d->moved, m->resource))

@@ -135,6 +135,9 @@ class Executor:
                                    str(int(self.world.kernel.wall)))
 
     def pretend(self, action):
+        if action.name in ("start", "stop"):
+            self.world.log(f"{action.name} of {action.resource} on "
+                           f"{self.node.name} returns {OK}")
         if action.name == "start":
             self.started.add(action.resource)
         if action.name == "stop":
