@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
+#include "cmd-vm.h"
 #include "effects.h"
 #include "ops/placement/drain.h"
 
@@ -61,11 +62,12 @@ print_done(const cli_options *o, const qm_drain_result *r, cli_output *out)
 bool
 cli_drain(const cli_options *o, cli_output *out, GError **error)
 {
-    const qm_drain_request request = {.node = o->args[0],
-                                      .batch = cli_batch_options(o),
-                                      .dry_run = o->dry_run};
+    qm_drain_request request = {.node = o->args[0],
+                                .batch = cli_batch_options(o),
+                                .dry_run = o->dry_run};
     qm_drain_result result = {0};
-    bool ok = qm__op_drain(&o->op, &request, &result, error);
+    bool ok = cli_bandwidth(o, &request.batch.each.bandwidth, error) &&
+              qm__op_drain(&o->op, &request, &result, error);
 
     if (result.refused && o->json)
         cli_effects_refusal(*error, result.plan.effects, true, out->json);
@@ -95,12 +97,13 @@ print_undrained(const cli_options *o, const qm_undrain_result *r,
 bool
 cli_undrain(const cli_options *o, cli_output *out, GError **error)
 {
-    const qm_drain_request request = {.node = o->args[0],
-                                      .batch = cli_batch_options(o),
-                                      .dry_run = o->dry_run,
-                                      .stay = o->stay};
+    qm_drain_request request = {.node = o->args[0],
+                                .batch = cli_batch_options(o),
+                                .dry_run = o->dry_run,
+                                .stay = o->stay};
     qm_undrain_result result = {0};
-    bool ok = qm__op_undrain(&o->op, &request, &result, error);
+    bool ok = cli_bandwidth(o, &request.batch.each.bandwidth, error) &&
+              qm__op_undrain(&o->op, &request, &result, error);
 
     if (result.refused && o->json)
         cli_effects_refusal(*error, result.plan.effects, true, out->json);

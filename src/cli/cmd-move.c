@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "base/plain.h"
 #include "cli.h"
+#include "cmd-vm.h"
 #include "effects.h"
 #include "moves.h"
 
@@ -77,18 +78,19 @@ print_result(const qm_move_result *r, cli_output *out)
 bool
 cli_move_vm(const cli_options *o, cli_output *out, GError **error)
 {
-    const qm_move_request request = {
-        .vm = o->args[0],
-        .node = o->args[1],
-        .mode = o->mode,
-        .no_precopy = o->no_precopy,
-        .force = o->force,
-        .confirm = !o->yes && cli_can_ask() ? on_confirm : NULL,
-        .progress = on_progress,
-        .notice = on_notice,
-        .opaque = (void *) o};
+    qm_move_request request = {.vm = o->args[0],
+                               .node = o->args[1],
+                               .mode = o->mode,
+                               .no_precopy = o->no_precopy,
+                               .force = o->force,
+                               .confirm =
+                                   !o->yes && cli_can_ask() ? on_confirm : NULL,
+                               .progress = on_progress,
+                               .notice = on_notice,
+                               .opaque = (void *) o};
     g_auto(qm_move_result) r = {0};
-    bool ok = qm__op_move(&o->op, &request, &r, error);
+    bool ok = cli_bandwidth(o, &request.bandwidth, error) &&
+              qm__op_move(&o->op, &request, &r, error);
 
     if (qm__move_is_refused(&r))
         cli_effects_refusal(*error, r.effects, r.outcome == QM_MOVE_HARMFUL,

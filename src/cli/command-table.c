@@ -184,7 +184,7 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, CLI_OPT_MODE,
                  CLI_FLAG("no-precopy", no_precopy,
                           "call Pacemaker without copying memory first"),
-                 OVERRIDE, CLI_OPT_JSON),
+                 BANDWIDTH, OVERRIDE, CLI_OPT_JSON),
      .handler = cli_move_vm},
     {"hosts", "[VM]", "Show the nodes, and how well they suit a VM",
      "Stars and rating: the node's free capacity with the VM on it. MAY RUN:\n"
@@ -390,7 +390,7 @@ const cli_command cli_commands[] = {
      "because a resource would stop.",
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, PARALLEL, DRY_RUN,
-                 OVERRIDE, CLI_OPT_JSON),
+                 BANDWIDTH, OVERRIDE, CLI_OPT_JSON),
      .handler = cli_drain},
     {"undrain", "NODE", "Take a node out of standby, and migrate its VMs back",
      "Migrates back the VMs that a drain moved away. Exit code 4: one of\n"
@@ -398,7 +398,7 @@ const cli_command cli_commands[] = {
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, PARALLEL,
                  CLI_FLAG("stay", stay, "do not migrate the VMs back"),
-                 CLI_OPT_YES, DRY_RUN, OVERRIDE, CLI_OPT_JSON),
+                 CLI_OPT_YES, DRY_RUN, BANDWIDTH, OVERRIDE, CLI_OPT_JSON),
      .handler = cli_undrain},
     {"balance", "", "Even out the load of the nodes",
      "Migrates as few VMs as possible, and none against a constraint. Does\n"

@@ -12,6 +12,8 @@ src_libqmcore_la_SOURCES += \
 	src/events/incident.h \
 	src/events/notification.c \
 	src/events/notification.h \
+	src/events/operations.c \
+	src/events/operations.h \
 	src/events/receiver.c \
 	src/events/receiver.h \
 	src/events/story.c \

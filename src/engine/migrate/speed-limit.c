@@ -9,20 +9,50 @@
 #include <inttypes.h>
 #include "base/daemon.h"
 #include "engine/job-record.h"
+#include "base/each.h"
+#include "base/strv.h"
+#include "events/operations.h"
 #include "speed-limit.h"
 #include "virt/vm-load.h"
 #include "engine/state/queue.h"
 
 #define UPDATE_EVERY (200 * QM_MS)
+#define SPEED_MIN    (UINT64_C(1) << 20)  /* libvirt's unit */
 #define MEASURE_MAX  (UINT64_C(64) << 30) /* more takes the kernel too long */
+
+/* This migration's share of the --bandwidth of @op; 0: it has none. */
+static uint64_t
+share_of(const qm_engine *e, const qm_running_op *op, unsigned sharers)
+{
+    const qm_job *job = qm__hints_job(e->migration.hints);
+    g_autofree char *from = g_strconcat("from=", job->source_name, NULL),
+                    *to = g_strconcat("to=", job->target_name, NULL);
+    g_auto(GStrv) words = g_strsplit(op->limit ?: "", " ", -1);
+
+    if (words[0] == NULL)
+        return 0;
+    if (qm__strv_has(words + 1, job->resource))
+        sharers = MIN(sharers, g_strv_length(words + 1));
+    else if (!qm__strv_has(words + 1, from) && !qm__strv_has(words + 1, to))
+        return 0;
+    return MAX(g_ascii_strtoull(words[0], NULL, 10) / sharers, SPEED_MIN);
+}
 
 static uint64_t
 configured(const qm_engine *e)
 {
     g_autofree char *node = qm__node_speed();
     unsigned sharers = e->job.turn != NULL ? qm__turn_sharers(e->job.turn) : 1;
+    g_autoptr(GArray) ops = NULL;
+    uint64_t speed;
 
-    return sharers > 0 ? qm__params_speed(&e->params, node, sharers) : 0;
+    if (sharers == 0)
+        return 0;
+    speed = qm__params_speed(&e->params, node, sharers);
+    ops = qm__ops_of_cluster();
+    QM_EACH_ITEM (const qm_running_op, op, ops)
+        speed = qm__speed_min(speed, share_of(e, op, sharers));
+    return speed;
 }
 
 static uint64_t
@@ -56,13 +86,16 @@ qm__speed_limit_begin(qm_engine *e, int64_t until)
 }
 
 void
-qm__speed_limit_update(qm_engine *e)
+qm__speed_limit_update(qm_engine *e, int64_t until)
 {
     int64_t deadline;
 
-    if (e->save.limit.until == 0 || !qm__passed(e->save.limit.next))
+    if (!qm__passed(e->save.limit.next))
         return;
     e->save.limit.next = qm__deadline_in(UPDATE_EVERY);
+    /* That of a command on another node may arrive after the copy has begun. */
+    if (e->save.limit.until == 0 && qm__speed_limit_begin(e, until) == 0)
+        return;
     /* Then it has only the time of migrate_to. */
     if (e->migration.precopy &&
         qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, &deadline) &&

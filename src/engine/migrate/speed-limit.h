@@ -5,13 +5,13 @@
 
 /*
  * The bandwidth limit of a migration, from migration_speed of its VM and of its
- * node.
+ * node, and from the --bandwidth of the command that causes it.
  */
 #include "engine/engine-private.h"
 
 /* For a copy that must end at @until.  Returns bytes/s; 0: no limit. */
 uint64_t qm__speed_limit_begin(qm_engine *e, int64_t until);
-/* Passes changes on to e->save.live. */
-void qm__speed_limit_update(qm_engine *e);
+/* Passes changes on to e->save.live.  @until: the same. */
+void qm__speed_limit_update(qm_engine *e, int64_t until);
 
 #endif

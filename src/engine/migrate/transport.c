@@ -146,7 +146,7 @@ qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
         e->migration.hints != NULL ? qm__hints_job(e->migration.hints) : NULL;
     qm_live_view view;
 
-    qm__speed_limit_update(e);
+    qm__speed_limit_update(e, limits_of(e, e->t.work).until);
     qm__live_look(e->save.live, &view);
     if (view.changes != *changes)
         qm__engine_report(e, "live", "%s", view.text);

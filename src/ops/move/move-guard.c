@@ -10,6 +10,8 @@
 #include "ops/cluster/cluster-retry.h"
 #include "ops/cluster/postponed-stop.h"
 #include "ops/diagnose/explain.h"
+#include "engine/state/queue.h"
+#include "virt/converge.h"
 #include "move-guard.h"
 #include "ops/plan/planning.h"
 #include "ops/plan/reboots.h"
@@ -128,7 +130,8 @@ check(qm_mover *v, const char *node, GError **error)
 static unsigned
 extra_time(const qm_mover *v)
 {
-    uint64_t speed = qm__lowest_speed(qm__vm_params(v->target));
+    uint64_t speed = qm__speed_min(qm__lowest_speed(qm__vm_params(v->target)),
+                                   v->request->bandwidth / QM_TURNS);
 
     if (speed == 0 || v->ctx->move_timeout > 0)
         return 0;
@@ -252,6 +255,20 @@ qm__move_find(qm_mover *v, GError **error)
     return true;
 }
 
+/* It includes the VMs that move along.  A batch's caller sets one for all. */
+static bool
+limit_bandwidth(const qm_mover *v, GError **error)
+{
+    g_autoptr(GString) scope = g_string_new(v->target->resource);
+
+    QM_EACH_IN (const qm_effect, e, v->effects)
+        if (e->kind == QM_EFFECT_MIGRATE &&
+            strcmp(e->resource, v->target->resource) != 0)
+            g_string_append_printf(scope, " %s", e->resource);
+    return !v->single ||
+           qm__op_limit(v->entry, v->request->bandwidth, scope->str, error);
+}
+
 bool
 qm__move_admit(qm_mover *v, bool plain, GError **error)
 {
@@ -274,7 +291,7 @@ qm__move_admit(qm_mover *v, bool plain, GError **error)
     if ((v->stage != QM_STAGE_BLIND && !identify(v, error)) ||
         !qm__move_plan_require(v->ctx, v->job.resource, v->job.target_name,
                                request->mode, error) ||
-        (!plain && !approve(v, error)))
+        (!plain && !approve(v, error)) || !limit_bandwidth(v, error))
         return false;
     qm__boot_watch_add(&v->boots, v->ctx, v->job.resource);
     return true;

@@ -29,12 +29,13 @@ typedef struct {
 } qm_move_result;
 
 typedef struct {
-    const char *vm;    /* resource id or VM name */
-    const char *node;  /* NULL: the one with most free capacity */
-    const char *mode;  /* quick, live, direct or auto; NULL: the resource's */
-    bool no_precopy;   /* do not copy memory before calling Pacemaker */
-    bool force;        /* accept harmful effects */
-    bool only_migrate; /* a stop and start of the VM itself is harmful */
+    const char *vm;     /* resource id or VM name */
+    const char *node;   /* NULL: the one with most free capacity */
+    const char *mode;   /* quick, live, direct or auto; NULL: the resource's */
+    bool no_precopy;    /* do not copy memory before calling Pacemaker */
+    bool force;         /* accept harmful effects */
+    bool only_migrate;  /* a stop and start of the VM itself is harmful */
+    uint64_t bandwidth; /* bytes a second; 0: no limit.  See qm__op_limit() */
     /* Another node may replace @node.  The caller removes the constraint, and
      * leaves a move that the scheduler rules out to the node's standby. */
     bool draining;

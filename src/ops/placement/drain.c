@@ -517,7 +517,12 @@ qm__op_drain(const qm_op_context *ctx, const qm_drain_request *request,
                .result = ret,
                .here = g_ptr_array_new(),
                .moved = g_ptr_array_new_with_free_func(g_free)};
-    bool ok = qm__require_node(ctx, d.node, error) && empty(&d, error);
+    g_autofree char *scope = g_strconcat("from=", d.node, NULL);
+    bool ok =
+        qm__require_node(ctx, d.node, error) &&
+        (request->dry_run ||
+         qm__op_limit(entry, request->batch.each.bandwidth, scope, error)) &&
+        empty(&d, error);
 
     qm__planner_free(d.before);
     g_free(d.others);

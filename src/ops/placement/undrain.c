@@ -246,8 +246,12 @@ qm__op_undrain(const qm_op_context *ctx, const qm_drain_request *request,
                      g_strdup_printf("%s is not undrained", request->node),
                  .stayed = g_ptr_array_new(),
                  .up = true};
-    bool ok = qm__require_node(ctx, u.node, error) && plan(&u, ret, error) &&
-              (request->dry_run || carry_out(&u, ret, error));
+    g_autofree char *scope = g_strconcat("to=", u.node, NULL);
+    bool ok =
+        qm__require_node(ctx, u.node, error) && plan(&u, ret, error) &&
+        (request->dry_run ||
+         (qm__op_limit(entry, request->batch.each.bandwidth, scope, error) &&
+          carry_out(&u, ret, error)));
 
     g_ptr_array_unref(u.stayed);
     g_strfreev(u.recorded);
