@@ -120,20 +120,22 @@ by_time(gconstpointer a, gconstpointer b)
                                     : strcmp(x->id, y->id);
 }
 
-/* Commands and receipts have their own, so they displace no incident. */
+/* Commands, migrations and receipts have their own, so they displace no
+ * incident. */
 static unsigned
 quota_of(const qm_ev *ev)
 {
-    return ev->topic == QM_TOPIC_COMMAND   ? 1
-           : ev->topic == QM_TOPIC_RECEIPT ? 2
-                                           : 0;
+    return ev->topic == QM_TOPIC_COMMAND     ? 1
+           : ev->topic == QM_TOPIC_RECEIPT   ? 2
+           : ev->topic == QM_TOPIC_MIGRATION ? 3
+                                             : 0;
 }
 
 bool
 qm__ev_log_trim(GPtrArray *log)
 {
     g_autoptr(GHashTable) seen = g_hash_table_new(g_str_hash, g_str_equal);
-    unsigned counts[3] = {0}, before = log->len;
+    unsigned counts[4] = {0}, before = log->len;
     bool secret = false;
 
     g_ptr_array_sort(log, by_time);

@@ -58,6 +58,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/reporter/errand.h \
 	src/node/reporter/inspect-cluster.c \
 	src/node/reporter/inspect-links.c \
+	src/node/reporter/inspect-membership.c \
 	src/node/reporter/inspect-restarts.c \
 	src/node/reporter/inspect-storage.c \
 	src/node/reporter/inspection.c \

@@ -16,6 +16,7 @@
 #include "engine/migrate/refusal.h"
 #include "engine/migrate/speed-limit.h"
 #include "engine/job-record.h"
+#include "engine/record/guest-events.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "engine/action/reclaim.h"
 #include "virt/vm-states.h"
@@ -347,6 +348,9 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return true;
     }
     qm__refusal_record(e, target, why);
+    /* migrate_to follows a pre-copy that has failed. */
+    if (!e->migration.precopy)
+        qm__engine_record_failed_migration(e, target, why);
     /* quickmig move waits for the reason.  The next image's ID would make the
      * next migration look as if it had failed already. */
     if (e->migration.hints == NULL) {

@@ -19,6 +19,7 @@
 #include "engine/boot/admission.h"
 #include "engine/boot/watermark.h"
 #include "engine/record/crash-loop.h"
+#include "engine/record/guest-events.h"
 #include "reclaim.h"
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
@@ -460,6 +461,8 @@ qm__engine_migrate_from(qm_engine *e, GError **error)
             e->record.owner.name);
     if (!start_locked(e, true, error))
         return false;
+    if (e->start.restored)
+        qm__engine_record_arrival(e);
     end(e);
     return true;
 }

@@ -25,6 +25,7 @@
 #include "hints/pace.h"
 #include "image/stream.h"
 #include "engine/job-record.h"
+#include "engine/record/guest-events.h"
 #include "engine/state/stop-request.h"
 #include "engine/boot/admission.h"
 #include "engine/engine-private.h"
@@ -568,6 +569,7 @@ qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error)
         receive_locked(e, offer, &why)) {
         qm__job_unregister(qm__engine_uuid(e), QM_SLOT_GUEST);
         qm__hints_phase(e->migration.hints, QM_PHASE_DONE, NULL);
+        qm__engine_record_arrival(e);
         g_clear_pointer(&e->lock, qm__lock_release);
         qm__engine_set_clock(e);
         return true;

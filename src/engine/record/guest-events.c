@@ -13,6 +13,8 @@
 #include "events/event-log.h"
 #include "guest-events.h"
 
+#define ARRIVAL_ENTRIES 4 /* SAVING, SAVED, RESTORING, RUNNING */
+
 /* A direct migration's commit says OFF while the destination has the guest. */
 static bool
 had_memory(const qm_record *r)
@@ -113,4 +115,40 @@ qm__engine_record_boot(const qm_engine *e)
         (void) qm__ev_post(
             e->start.failed_over ? QM_EV_VM_FAILED_OVER : QM_EV_VM_BOOTED,
             e->resource, qm__cluster_self(e->cluster)->name, NULL);
+}
+
+/* The history's last entries are this node's takeover, and before that the
+ * source's.  Its commit may be missing. */
+void
+qm__engine_record_arrival(qm_engine *e)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+    g_autoptr(GString) text = g_string_new("migrated");
+    uint64_t pause_us = 0;
+    qm_history h;
+
+    qm__vault_set_deadline(e->vault, qm__engine_call(e, e->t.end));
+    for (unsigned i = 0; i < ARRIVAL_ENTRIES; i++) {
+        if (!qm__vault_history_at(e->vault, e->record.sequence - i, &h))
+            continue;
+        if (h.node_id != self->id) {
+            g_string_append_printf(text, " from %s", h.node);
+            break;
+        }
+        pause_us = MAX(pause_us, h.pause_us);
+    }
+    if (pause_us != 0)
+        g_string_append_printf(text, ", %" PRIu64 " ms downtime",
+                               pause_us / QM_MS);
+    (void) qm__ev_post(QM_EV_VM_MIGRATED, e->resource, self->name, text->str);
+}
+
+void
+qm__engine_record_failed_migration(const qm_engine *e, const char *target,
+                                   const GError *why)
+{
+    g_autofree char *text = g_strdup_printf("to %s: %s", target, why->message);
+
+    (void) qm__ev_post(QM_EV_MIGRATION_FAILED, e->resource,
+                       qm__cluster_self(e->cluster)->name, text);
 }

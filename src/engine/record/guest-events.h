@@ -13,6 +13,10 @@
 void qm__engine_record_end(qm_engine *e, const qm_record *before,
                            const qm_decision *d);
 void qm__engine_record_boot(const qm_engine *e);
+/* By the process that has resumed a migrated guest. */
+void qm__engine_record_arrival(qm_engine *e);
+void qm__engine_record_failed_migration(const qm_engine *e, const char *target,
+                                        const GError *why);
 
 /* The record of that @generation stays RUNNING, although the guest was stopped.
  */

@@ -303,6 +303,7 @@ inspect(round_state *r)
         if (vm->vm && qm__cib_primitive(r->snapshot.cib, vm->id) != NULL)
             inspect_vm(r, vm);
     qm__inspect_restarts(r->in, r->snapshot.cib);
+    qm__inspect_membership(r->in, status);
     end_leftovers(r);
     if (r->recovering)
         qm__inspect_again_in(r->in, 0);

@@ -12,6 +12,7 @@
 #include "errand.h"
 #include "events/event-log.h"
 #include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 typedef struct {
     qm_errand errand;
@@ -59,6 +60,9 @@ void qm__problem_gone(qm_inspection *in, int64_t age, qm_ev_type type,
 
 /* Reports the VMs that Pacemaker restarts again and again. */
 void qm__inspect_restarts(qm_inspection *in, const qm_cib *cib);
+
+/* Records standby, and nodes that leave and join; after their failures. */
+void qm__inspect_membership(qm_inspection *in, const qm_status *status);
 
 /* The errands; each gets its qm_inspection. */
 void qm__inspect_cluster(void *inspection);

@@ -29,6 +29,7 @@
 #include "reporter.h"
 
 #define PROGRAM       "program" /* a file: which one quickmigd was started from */
+#define INSPECT       "inspect\n" /* a message to the first reporter */
 #define TICK_MS       1000
 #define CALL          (10 * QM_S)
 #define START_EVERY   (10 * QM_S)
@@ -50,6 +51,8 @@ typedef struct {
     int64_t cib_read_at, settled_at, witness_at;
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
     bool changed; /* the log, since the outbox has seen it */
+    bool daemon;  /* quickmigd runs here */
+    bool inspect; /* it has started or stopped on some node */
 } reporter;
 
 /* --- its start and end --------------------------------------------------- */
@@ -136,6 +139,7 @@ on_message(void *opaque, const qm_mesh_peer *from, const char *text,
         if (r->outbox.rank > 0)
             g_hash_table_remove(r->left, from->name);
     }
+    r->inspect |= is_new || qm__same(text, INSPECT);
     qm__replica_receive(&r->replica, from, text);
 }
 
@@ -171,6 +175,9 @@ start_inspections(reporter *r)
 {
     if (qm__errand_is_over(&r->cluster.errand)) {
         (void) g_hash_table_foreach_steal(r->left, hand_over, &r->cluster);
+        if (r->inspect)
+            r->cluster.due = 0;
+        r->inspect = false;
         if (qm__passed(r->cluster.due))
             qm__errand_start(&r->cluster.errand, qm__inspect_cluster,
                              &r->cluster);
@@ -211,6 +218,18 @@ start_witness(reporter *r)
         (void) qm__role_spawn(QM_ROLE_WITNESS, NULL);
 }
 
+/* quickmigd stops and starts with its node's standby, which may be over before
+ * the next regular inspection. */
+static void
+watch_daemon(reporter *r)
+{
+    if (r->daemon == qm__daemon_runs())
+        return;
+    r->daemon = !r->daemon;
+    r->inspect = true;
+    qm__mesh_send(r->replica.mesh, NULL, INSPECT);
+}
+
 static void
 serve(reporter *r)
 {
@@ -227,6 +246,7 @@ serve(reporter *r)
         if (qm__inotify_drain(fds[1].fd))
             qm__replica_send_operations(&r->replica);
         qm__replica_announce(&r->replica);
+        watch_daemon(r);
         r->outbox.rank = qm__mesh_rank(r->replica.mesh);
         if (r->has_key && qm__passed(r->settled_at)) {
             if (r->outbox.rank == 0)
