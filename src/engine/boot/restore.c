@@ -12,6 +12,8 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/crash.h"
+#include "base/harden.h"
+#include "base/io-helper.h"
 #include "engine/access/vault/image-readers.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/firmware/firmware.h"
@@ -449,11 +451,16 @@ qm__engine_take_over(qm_engine *e, qm_load *load, GError **error)
 bool
 qm__engine_restore(qm_engine *e, qm_fault *ret_fault, GError **error)
 {
+    unsigned deaths = qm__io_helper_deaths();
     qm_load load = {0};
     bool ok = qm__fingerprint_verify(e, &load.fault, error) &&
               qm__engine_load(e, NULL, &load, error) &&
               qm__engine_take_over(e, &load, error);
 
+    /* A dead helper or a lack of descriptors says nothing about the image. */
+    if (!ok && load.fault != QM_FAULT_OTHER &&
+        (qm__io_helper_deaths() != deaths || qm__lift_limits()))
+        load.fault = QM_FAULT_HOST;
     *ret_fault = load.fault;
     qm__engine_load_clear(&load);
     return ok;

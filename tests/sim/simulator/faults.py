@@ -84,7 +84,7 @@ class Faults:
         self.hit = set()                # patterns of rules
         self.background = False         # which programs' calls are seen
         self.possible = None            # call: its local faults, if wanted
-        self.ambushes = []              # functions of a call's name and node
+        self.ambushes = []              # functions of a call's name, and it
         self.watching = False
         self.injected = self.outage_until = 0
 
@@ -111,13 +111,13 @@ class Faults:
 
     def ambush(self, faults, seconds, pattern, number):
         """The local faults strike at that call among those that match."""
-        def count(name, node):
+        def count(name, call):
             nonlocal number
             number -= fnmatch.fnmatchcase(name, pattern)
             if number == 0:
                 number = -1
                 self.world.log(f"at {name}:")
-                self.world.local.inject(faults, seconds, node)
+                self.world.local.inject(faults, seconds, call)
 
         def task():
             yield lambda: number < 0, AMBUSH_LASTS
@@ -137,7 +137,7 @@ class Faults:
         self.counts[kind] += 1
         name = f"{kind}/{self.counts[kind]}"
         for count in self.ambushes:
-            count(name, call.node)
+            count(name, call)
         if self.watching and (
                 bool(BACKGROUND.match(call.program)) == self.background):
             self.seen.append(name)
@@ -151,7 +151,7 @@ class Faults:
                 self.world.log(f"FAULT: {mode} {name}")
                 if not is_local(mode):
                     return mode
-                self.world.local.inject(mode, LOCAL_LASTS, call.node)
+                self.world.local.inject(mode, LOCAL_LASTS, call)
         return None
 
     def delay(self, call, mode):

@@ -96,13 +96,15 @@ class LocalFaults:
             yield from (f"kill-{role}.{i}@{node.name}"
                         for role in counts for i in range(counts[role]))
 
-    def inject(self, faults, seconds, here=None):
+    def inject(self, faults, seconds, call=None):
         for fault in faults.split("+"):
             if not (match := FAULT.fullmatch(fault)):
                 raise Failure(f"no such fault: {fault}")
             kind, what, number, name = match.groups()
+            if what == "caller":
+                number = call.pid
             self.kernel.start(self.last(
-                self.world.nodes[name] if name else here, kind, what,
+                self.world.nodes[name] if name else call.node, kind, what,
                 int(number or 0), seconds))
 
     def last(self, node, kind, what, number, seconds):
@@ -131,12 +133,14 @@ class LocalFaults:
 
     def kill(self, node, roles, number):
         found = [helper for helper in helpers(node)
-                 if fnmatch.fnmatchcase(helper[1], roles)]
+                 if (helper[0] == number if roles == "caller" else
+                     fnmatch.fnmatchcase(helper[1], roles))]
         if not found:
             return
         pid, role = found[number % len(found)]
         self.world.log(f"FAULT: {role} is killed on {node.name}")
-        os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
         if role != "daemon":
             return
         yield NODE_MONITOR

@@ -144,6 +144,9 @@ class Trial:
                      is_local(self.fault[0]) and
                      word not in " ".join(step.events))]
         for event in events:
+            if is_local(self.fault[0]) and not step.events and (
+                    "saved" in event):
+                raise Failure(f"the guest is stopped: {events}")
             if set(harms) & set(event.split()):
                 raise Failure(f"the guest's memory is lost: {events}")
             if "fenced" in event and event not in step.events and (
