@@ -21,6 +21,7 @@
 #include "base/log.h"
 #include "base/daemon.h"
 #include "base/each.h"
+#include "base/harden.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -265,7 +266,9 @@ stop(void)
     g_autoptr(GError) error = NULL;
     pid_t pid;
 
-    while (look(&pid, &error) && pid != 0 && !qm__passed(until)) {
+    while ((!look(&pid, &error) || pid != 0) && !qm__passed(until)) {
+        g_clear_error(&error);
+        (void) qm__lift_limits();
         QM_EACH_FILE (name, "/proc")
             if (g_ascii_isdigit(*name))
                 end(name);

@@ -377,15 +377,16 @@ run_is_full() {
     shown "/run full: watched, saved, started on another node; same boot"
 }
 
-# A log that keeps growing takes whatever space a stop frees.
+# A log that keeps growing takes the reserve, and whatever else a stop frees.
 run_keeps_filling() {
     local writer
     say "--- /run is full, and a process keeps appending"
     maintenance true
     ready
     fill_run n1
+    on n1 sh -c 'rm /run/quickmig/vm/*/room; cat /dev/zero >>/run/full 2>/dev/null; true'
     # shellcheck disable=SC2016 # for the node's shell
-    writer=$(on n1 sh -c 'nice -n -20 sh -c "while :; do printf %4096s; done" >>/run/full 2>/dev/null & echo $!')
+    writer=$(on n1 sh -c '(while sleep 0.1; do printf %65536s; done) >>/run/full 2>/dev/null & echo $!')
     [[ $(code n1 stop) == 0 ]] || die "stop: $(<"$QM_LAB_DIR/out")"
     on n1 kill "$writer"
     empty_run n1

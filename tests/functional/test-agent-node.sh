@@ -34,6 +34,13 @@ expect_exit 0 "$AGENT" stop
 wait $pid || fail "quickmigd: exit $?"
 expect_exit $NOT_RUNNING "$AGENT" monitor
 
+step "a stop that inherits a tiny limit of open files"
+"$QM_BUILD/src/node/quickmigd" --foreground 2>/dev/null &
+pid=$!
+wait_until 5 says_who || fail "no quickmigd"
+expect_exit 0 prlimit --nofile=5: "$AGENT" stop
+wait $pid || fail "quickmigd: exit $?"
+
 step "somebody else's number"
 python3 - $LOCK <<'PY' &
 import fcntl, os, struct, sys, time

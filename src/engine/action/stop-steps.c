@@ -108,6 +108,8 @@ static bool
 settle(qm_stopping *s, GError **error)
 {
     qm_engine *e = s->e;
+    bool paused_by_us =
+        e->record.state == QM_STATE_SAVING && !e->record.suspended;
     qm_facts facts;
     qm_decision d;
 
@@ -123,8 +125,11 @@ settle(qm_stopping *s, GError **error)
         !qm__engine_transition(e, QM_EVENT_STOP, NULL, qm__engine_storage(e),
                                &d, error))
         return false;
-    if (d.row->action == QM_ACTION_POWER_DOWN)
+    if (d.row->action == QM_ACTION_POWER_DOWN) {
+        if (paused_by_us && !qm__pause_is_ours(s->vm.uuid)) /* /run was full */
+            (void) qm__engine_unpause(e, NULL); /* it may be running */
         return hold(s);
+    }
     s->expendable = true;
     return qm__engine_clear(e, e->t.end, error) && finish(s);
 }
