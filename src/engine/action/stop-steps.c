@@ -120,6 +120,10 @@ settle(qm_stopping *s, GError **error)
     if (!qm__engine_facts(e, &e->record, QM_EVENT_STOP, &facts, error))
         return false;
     qm_lifecycle_decide(&e->record, QM_EVENT_STOP, &facts, &d);
+    /* Only this record may know that the interrupted save has paused it. */
+    if (d.row->action == QM_ACTION_POWER_DOWN &&
+        e->record.state == QM_STATE_SAVING)
+        (void) qm__engine_pause_begins(e);
     if ((d.row->action == QM_ACTION_DESTROY_FIRST &&
          !qm__engine_clear(e, e->t.end, error)) ||
         !qm__engine_transition(e, QM_EVENT_STOP, NULL, qm__engine_storage(e),

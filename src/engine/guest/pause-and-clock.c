@@ -29,20 +29,38 @@
 
 /* --- pauses -------------------------------------------------------------- */
 
+/* A note that /run has not taken still counts for this process, whose stop may
+ * start over. */
+static struct {
+    uint8_t uuid[QM_UUID_LEN];
+    const char *text; /* NULL: the file is right */
+} unwritten;
+
+static char *
+read_note(const uint8_t *uuid)
+{
+    return unwritten.text != NULL && memcmp(unwritten.uuid, uuid, QM_UUID_LEN) == 0
+               ? g_strdup(unwritten.text)
+               : qm__note_read(uuid, NOTE);
+}
+
 static void
 write_note(qm_engine *e, const char *before, const char *now)
 {
     g_autoptr(GError) why = NULL;
 
-    if (g_strcmp0(before, now) != 0 &&
-        !qm__note_write(qm__engine_uuid(e), NOTE, now, &why))
+    if (unwritten.text == NULL && g_strcmp0(before, now) == 0)
+        return;
+    memcpy(unwritten.uuid, qm__engine_uuid(e), QM_UUID_LEN);
+    unwritten.text = qm__note_write(qm__engine_uuid(e), NOTE, now, &why) ? NULL : now;
+    if (why != NULL)
         qm__engine_report(e, "pause", "%s", why->message);
 }
 
 bool
 qm__engine_pause_begins(qm_engine *e)
 {
-    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+    g_autofree char *note = read_note(qm__engine_uuid(e));
 
     write_note(e, note, e->record.suspended ? "paused" : "yes");
     return note != NULL && strcmp(note, "no") != 0;
@@ -51,7 +69,7 @@ qm__engine_pause_begins(qm_engine *e)
 void
 qm__engine_pause_ours(qm_engine *e)
 {
-    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+    g_autofree char *note = read_note(qm__engine_uuid(e));
 
     write_note(e, note, "yes");
 }
@@ -59,7 +77,7 @@ qm__engine_pause_ours(qm_engine *e)
 void
 qm__engine_pause_ended(qm_engine *e)
 {
-    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+    g_autofree char *note = read_note(qm__engine_uuid(e));
 
     if (note != NULL)
         write_note(e, note, "no");
@@ -77,7 +95,7 @@ qm__engine_unpause(qm_engine *e, GError **error)
 bool
 qm__pause_is_ours(const uint8_t *uuid)
 {
-    g_autofree char *note = qm__note_read(uuid, NOTE);
+    g_autofree char *note = read_note(uuid);
 
     return note != NULL && strcmp(note, "no") != 0;
 }
@@ -85,7 +103,7 @@ qm__pause_is_ours(const uint8_t *uuid)
 bool
 qm__engine_resume_ours(qm_engine *e, GError **error)
 {
-    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+    g_autofree char *note = read_note(qm__engine_uuid(e));
     qm_vm_state state;
 
     if (g_strcmp0(note, "yes") != 0)
@@ -103,7 +121,7 @@ qm__engine_resume_ours(qm_engine *e, GError **error)
 bool
 qm__engine_is_suspended(qm_engine *e, qm_vm_state state)
 {
-    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+    g_autofree char *note = read_note(qm__engine_uuid(e));
 
     return state == QM_VM_PAUSED && g_strcmp0(note, "yes") != 0;
 }
