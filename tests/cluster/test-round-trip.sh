@@ -34,11 +34,12 @@ domain() { # NAME
     lab vm-xml "$1" "${disk[@]}" --live-safe >"$QM_LAB_DIR/shared/$1.xml"
 }
 
-# Without utilization, which VirtualDomain's monitor updates.
+# Each word with its element.  VirtualDomain's monitor updates the sizes.
 site() {
     on n1 crm configure show type:primitive type:rsc_template type:group \
         type:location type:order type:tag | sed -z 's/ *\\\n\s*/ /g' |
-        sed 's/ utilization .*\( op \|$\)/\1/' | sort
+        awk '$2 != "quickmigd" { for (i = 3; i <= NF; i++) print $2, $i }' |
+        grep -Ev ' (utilization$|meta$|cpu=|(hv_|host_)?memory=)' | sort
 }
 
 build_site() {

@@ -77,18 +77,25 @@ read_saved_xml(const protection *p)
     return xml;
 }
 
-/* VirtualDomain boots the file, whatever libvirt has under that name. */
+/* VirtualDomain boots the file, whatever definition libvirt keeps.  A transient
+ * guest's XML is that file with the addresses and devices that it has got. */
 bool
 qm__convert_read_xml(protection *p, GError **error)
 {
+    bool runs = p->defined & QM_DEFINED_ACTIVE;
     g_autoptr(qm_domxml) dom = NULL;
+    char *xml;
 
-    g_clear_pointer(&p->xml, qm__secret_free);
-    p->xml = read_saved_xml(p);
-    return p->xml != NULL ||
-           qm__op_load_xml(NULL, p->before->config, &p->xml, &dom, error) ||
-           qm__fail_prefixed(error, "config of %s, on %s: ", p->before->id,
-                             p->self.name);
+    if (runs && !(p->defined & QM_DEFINED_PERSISTENT))
+        return true;
+    xml = read_saved_xml(p);
+    if (xml == NULL &&
+        !qm__op_load_xml(NULL, p->before->config, &xml, &dom, error))
+        return qm__fail_prefixed(error, "config of %s, on %s: ", p->before->id,
+                                 p->self.name);
+    qm__secret_free(p->xml);
+    p->xml = xml;
+    return true;
 }
 
 /* --- checks -------------------------------------------------------------- */
@@ -158,7 +165,7 @@ has_same_hardware(const qm_hardware *a, const qm_hardware *b)
            a->disks->len == b->disks->len && a->nics->len == b->nics->len;
 }
 
-/* The vault gets the running guest's definition. */
+/* The vault gets a transient guest's definition. */
 static void
 compare_with_file(protection *p)
 {

@@ -11,7 +11,8 @@
 /* The node that has to convert it; NULL: this one.  The caller frees. */
 char *
 qm__convert_node(const qm_op_context *ctx, const qm_cib *cib, const qm_vd *vd);
-/* Sets @p->xml for a VM that does not run here. */
+/* Replaces libvirt's @p->xml (may be NULL) with what VirtualDomain would boot.
+ */
 bool qm__convert_read_xml(qm_protect_result *p, GError **error);
 /* Converts a copy of the CIB by the complete plan, and sets @p->changes. */
 bool qm__convert_rehearse(qm_protect_result *p, GError **error);

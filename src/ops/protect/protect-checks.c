@@ -94,7 +94,7 @@ find_xml(protection *p, const char *name, GError **error)
     if (!read_libvirt_xml(p, name, &why) &&
         !g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
         return qm__propagate(error, &why);
-    if (p->before != NULL && !(p->defined & QM_DEFINED_ACTIVE))
+    if (p->before != NULL)
         return qm__convert_read_xml(p, error);
     if (why == NULL)
         return true;
@@ -310,6 +310,8 @@ make_plan(protection *p, GError **error)
 
         qm__op_warn(p->ctx, "%s", text);
     }
+    if (p->before != NULL) /* the site's own constraints allow it */
+        g_clear_pointer(&p->plan->allowed, g_strfreev);
     p->plan->teamed = p->dom->teamed;
     p->plan->teardown = p->dom->teardown;
     p->plan->bound = p->dom->bound != NULL;
