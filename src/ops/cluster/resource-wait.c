@@ -9,6 +9,7 @@
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
 #include "pacemaker/rest.h"
+#include "pacemaker/simulate/related.h"
 #include "postponed-stop.h"
 #include "resource-wait.h"
 #include "base/timeouts.h"
@@ -81,7 +82,7 @@ qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
         seen = true;
         probe = find_probe(state, sight);
         if (probe == NULL)
-            *ret_done = false;
+            *ret_done &= !qm__is_discovered_on(cib, sight->id, state->name);
         else if (!judge_probe(probe, state->name,
                               g_strcmp0(state->name, sight->node) == 0, error))
             return false;

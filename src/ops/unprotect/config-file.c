@@ -21,6 +21,7 @@
 #include "pacemaker/carrier.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/model/published.h"
+#include "pacemaker/simulate/related.h"
 #include "virt/vm-define.h"
 
 typedef struct {
@@ -188,21 +189,19 @@ qm__config_file_is_on(const qm_op_context *ctx, const char *node,
 static bool
 may_run_on(const qm_cib *cib, const char *id, const char *node)
 {
-    const qm_cib_rsc *r = qm__cib_primitive(cib, id);
     bool allowed = qm__cib_flag(cib, "symmetric-cluster", true);
 
     QM_EACH (c, cib->constraints) {
         if (c->type != QM_LOCATION ||
-            (c->node != NULL && g_ascii_strcasecmp(c->node, node) != 0))
+            (c->node != NULL && g_ascii_strcasecmp(c->node, node) != 0) ||
+            qm__constraint_is_generated(c->id, id) ||
+            !qm__location_applies(cib, c, id))
             continue;
-        if (c->node != NULL && r != NULL && qm__rsc_within(r, c->rsc) &&
-            qm__cib_score(c->score) == -QM_SCORE_INFINITY)
+        if (c->node != NULL && qm__cib_score(c->score) == -QM_SCORE_INFINITY)
             return false;
-        allowed |= qm__cib_score(c->score) >= 0 &&
-                   !qm__constraint_is_generated(c->id, id) &&
-                   (c->node != NULL || !g_str_has_prefix(c->id, "quickmig-"));
+        allowed |= qm__cib_score(c->score) >= 0;
     }
-    return allowed;
+    return allowed && qm__is_discovered_on(cib, id, node);
 }
 
 static bool

@@ -191,3 +191,44 @@ qm__related_refers(const qm_related *r, const qm_cib_constraint *constraint,
     }
     return found;
 }
+
+bool
+qm__location_applies(const qm_cib *cib, const qm_cib_constraint *location,
+                     const char *primitive)
+{
+    const qm_cib_rsc *top = qm__cib_primitive(cib, primitive);
+    const char *pattern = location->rsc_pattern;
+    g_autoptr(qm_related) r = NULL;
+    bool clone;
+
+    if (pattern == NULL) {
+        r = qm__related_read(cib);
+        return qm__related_refers(r, location, primitive, &clone);
+    }
+    while (top != NULL && top->parent != NULL)
+        top = top->parent;
+    return top != NULL &&
+           g_regex_match_simple(pattern + (*pattern == '!'), top->id, 0, 0) !=
+               (*pattern == '!');
+}
+
+bool
+qm__is_discovered_on(const qm_cib *cib, const char *primitive, const char *node)
+{
+    bool restricted = false, listed = false;
+
+    QM_EACH (c, cib->constraints) {
+        bool here = c->node != NULL && g_ascii_strcasecmp(c->node, node) == 0;
+
+        if (c->resource_discovery == NULL ||
+            !qm__location_applies(cib, c, primitive))
+            continue;
+        if (here && qm__same(c->resource_discovery, "never"))
+            return false;
+        if (qm__same(c->resource_discovery, "exclusive")) {
+            restricted = true;
+            listed |= here || c->node == NULL;
+        }
+    }
+    return !restricted || listed;
+}

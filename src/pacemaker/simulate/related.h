@@ -23,6 +23,13 @@ bool qm__related(const qm_related *r, const char *a, const char *b);
 bool
 qm__related_refers(const qm_related *r, const qm_cib_constraint *constraint,
                    const char *primitive, bool *ret_clone);
+/* Does this location constraint apply to @primitive, also by a pattern? */
+bool qm__location_applies(const qm_cib *cib, const qm_cib_constraint *location,
+                          const char *primitive);
+/* Does resource-discovery let Pacemaker probe @primitive on @node?  A rule is
+ * taken to allow it. */
+bool qm__is_discovered_on(const qm_cib *cib, const char *primitive,
+                          const char *node);
 /* Is it an order that never restarts anything? */
 bool qm__order_is_optional(const qm_cib_constraint *constraint);
 
