@@ -14,8 +14,9 @@
 #include "resource-wait.h"
 #include "base/timeouts.h"
 
-#define RECHECK (2 * QM_S)
-#define SETTLED (10 * QM_S) /* for the nodes to publish where it can run */
+#define PROBE_AGAIN (10 * QM_S)
+#define RECHECK     (2 * QM_S)
+#define SETTLED     (10 * QM_S) /* for the nodes to publish where it can run */
 
 /* OCF 1.1 */
 #define OCF_ERR_INSTALLED 5
@@ -105,21 +106,50 @@ has_reported_failure(const qm_cib *cib, const char *id)
     return false;
 }
 
+/* quickmigd releases a new resource that all nodes have probed, if the command
+ * is slow.  The start then replaces a probe in the history. */
+static bool
+was_released(const qm_cib *cib, const char *id)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, id);
+
+    if (r == NULL || qm__attr(r->meta, "is-managed") != NULL ||
+        qm__attr(r->meta, "maintenance") != NULL)
+        return false;
+    QM_EACH (state, cib->states)
+        QM_EACH (a, state->history)
+            if (state->online && qm__same(a->resource, id) &&
+                qm__same(a->operation, "start"))
+                return true;
+    return false;
+}
+
+/* An idle Pacemaker has nothing left to probe, so a result was lost. */
 bool
 qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
                    int64_t deadline, GError **error)
 {
+    int64_t patience = PROBE_AGAIN, ask_at = qm__deadline_in(patience);
     bool done = false;
 
     do {
+        bool idle = qm__passed(ask_at) &&
+                    qm__dc_state(qm__op_deadline(ctx)) == QM_DC_IDLE;
         g_autoptr(qm_cib) cib = NULL;
+        bool failed;
 
         if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
             return false;
-        if (has_reported_failure(cib, sight->id)
-                ? !qm__resource_reprobe(sight->id, qm__op_deadline(ctx), error)
-                : !qm__check_expected(cib, sight, &done, error))
+        if (was_released(cib, sight->id))
+            return true;
+        failed = has_reported_failure(cib, sight->id);
+        if (!failed && !qm__check_expected(cib, sight, &done, error))
             return false;
+        if ((failed || (idle && !done)) &&
+            !qm__resource_reprobe(sight->id, qm__op_deadline(ctx), error))
+            return false;
+        if (idle)
+            ask_at = qm__deadline_in(patience *= 2);
     } while (!done && await_news(deadline));
     if (!done)
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
