@@ -198,7 +198,7 @@ fi
 
 %files doc
 %license COPYING
-%doc README.md examples/cluster.crm examples/cluster.pcs.sh examples/vm.xml
+%doc README.md examples/cluster.crm examples/cluster.pcs.sh examples/one-line.crm examples/vm.xml
 %{_docdir}/quickmig/guides
 %{_docdir}/quickmig/internals
 %{_docdir}/quickmig/reference

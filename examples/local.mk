@@ -5,5 +5,6 @@ EXTRA_DIST += \
 	examples/demo \
 	examples/cluster.crm \
 	examples/cluster.pcs.sh \
+	examples/one-line.crm \
 	examples/vm.xml \
 	$(NULL)

@@ -21,7 +21,8 @@ typedef enum {
     OCF_ERR_PERM = 4,
     OCF_ERR_INSTALLED = 5,
     OCF_ERR_CONFIGURED = 6,
-    OCF_NOT_RUNNING = 7
+    OCF_NOT_RUNNING = 7,
+    OCF_DEGRADED = 190 /* it runs, and Pacemaker shows the exit reason */
 } ocf_code;
 
 typedef struct qm_agent_action qm_agent_action;
@@ -75,6 +76,11 @@ ocf_code qm__do_reload(qm_agent *agent);
 ocf_code qm__agent_failed(const qm_agent *agent, const GError *error);
 /* Only the first half of it. */
 void qm__agent_reason(const qm_agent *agent, const char *reason);
+
+/* define.c, before every action.  May replace @config, and sets the agent's
+ * parameters from it.  False: the action has ended, with @ret_code. */
+bool qm__define_first(qm_agent *agent, char *const *environment,
+                      qm_config **config, ocf_code *ret_code);
 
 /* failed-monitor.c.  @ended: the guest does not run any more. */
 void qm__after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline);

@@ -8,6 +8,7 @@ noinst_LTLIBRARIES += resource-agents/libqmagent.la
 resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/actions.c \
 	resource-agents/agent.h \
+	resource-agents/define.c \
 	resource-agents/failed-monitor.c \
 	resource-agents/ignored-failures.c \
 	resource-agents/failure.c \

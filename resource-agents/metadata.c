@@ -15,7 +15,8 @@
     "directly to the destination node, and hands its disks over without a "    \
     "reboot. After a node failure the VM is booted on another node, and "      \
     "storage that can do so blocks the failed node's writes. "                 \
-    "Set the meta attribute allow-migrate=true, and configure fencing."
+    "Set config or vault, and configure fencing. The operations, meta "        \
+    "attributes and constraints that the resource lacks are added to it."
 
 static void add(GString *s, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
@@ -57,8 +58,7 @@ add_parameter(GString *s, const qm_parameter *p)
     add(s, "    <parameter name=\"%s\"", p->name);
     if (p->unique)
         add(s, " unique-group=\"%s\"", p->name);
-    add(s, " required=\"%s\" reloadable=\"%s\">\n", p->required ? "1" : "0",
-        p->reloadable ? "1" : "0");
+    add(s, " required=\"0\" reloadable=\"%s\">\n", p->reloadable ? "1" : "0");
     add(s, "      <longdesc lang=\"en\">\n%s\n      </longdesc>\n",
         p->longdesc);
     add(s, "      <shortdesc lang=\"en\">%s</shortdesc>\n", p->shortdesc);

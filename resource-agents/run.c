@@ -40,7 +40,7 @@ validate(qm_agent *a, const qm_config *config)
         qm__error("%s: %s", a->resource, problem->cause);
     problem = qm__config_problem(config, 0);
     if (problem == NULL)
-        return a->action->run(a);
+        return a->params.vault != NULL ? a->action->run(a) : OCF_SUCCESS;
     qm__agent_reason(a, problem->cause);
     return OCF_ERR_CONFIGURED;
 }
@@ -112,8 +112,9 @@ run_with_params(qm_agent *a, char *const *environment)
         (a->action->run == qm__do_monitor && a->probe))
         qm__rush_note(QM_RUSH_TIME);
     qm__stop_params_keep(a, environment);
-    code = qm__config_check_vault(config, &why) ? a->action->run(a)
-                                                : run_without_vault(a, why);
+    if (qm__define_first(a, environment, &config, &code))
+        code = qm__config_check_vault(config, &why) ? a->action->run(a)
+                                                    : run_without_vault(a, why);
     qm__stop_params_release(a, environment, code);
     return code;
 }

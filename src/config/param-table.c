@@ -25,7 +25,6 @@
 
 static const qm_parameter parameters[] = {
     {.name = "vault",
-     .required = true,
      .unique = true,
      .check = qm__param_check_vault,
      .salvage = g_strdup,
@@ -33,7 +32,7 @@ static const qm_parameter parameters[] = {
      .shortdesc = "location of the VM's vault",
      .longdesc =
          "The VM's vault, created by \"quickmig protect\" or \"quickmig vault "
-         "create\". It is an iSCSI LUN "
+         "create\". It is required unless config is set. It is an iSCSI LUN "
          "(iscsi://[user@]portal[:port]/iqn/lun[?secret=NAME]), a LUN that is "
          "attached to every node (/dev/disk/by-id/NAME), a directory on a "
          "shared file system, or objects in a Ceph pool "
@@ -42,6 +41,19 @@ static const qm_parameter parameters[] = {
          "UUID or usage is NAME, by default the iscsi secret whose usage is "
          "the iSCSI target's IQN.",
      TEXT(vault)},
+    {.name = "config",
+     .unique = true,
+     .reloadable = true,
+     .applies = "cold boot",
+     .shortdesc = "file with the VM's domain XML",
+     .longdesc =
+         "The absolute path of the VM's libvirt domain XML. The first start "
+         "stores it in a new vault: the one that vault names, or else one in "
+         "the cluster's vault pool. A guest that already runs from it is "
+         "adopted without a reboot. If the file is edited, the change applies "
+         "at the next start after a shutdown. An outdated copy on another "
+         "node is ignored.",
+     TEXT(config)},
     {.name = "hypervisor",
      .default_value = "qemu:///system",
      .shortdesc = "libvirt connection URI",

@@ -24,7 +24,7 @@ typedef struct {
     const char *choices;       /* select: "a b c"; else NULL */
     unsigned min, max;         /* integer */
     qm_unit unit;              /* of a number that is given without one */
-    bool required, unique;
+    bool unique;
     bool reloadable;     /* it can change without a restart */
     const char *applies; /* at the next such event; NULL: at once */
     /* An invalid value of a tuning parameter is replaced by the default.  A

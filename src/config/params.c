@@ -44,14 +44,17 @@ store(qm_config *c, const qm_parameter *p, char *value)
 }
 
 static bool
-parse_given(const qm_parameter *p, const char *given, char **ret,
+parse_given(const qm_config *c, const qm_parameter *p, char **ret,
             GError **error)
 {
+    const char *given = g_hash_table_lookup(c->given, p->name);
+
     if (given != NULL)
         return qm__parameter_parse(p, given, ret, error);
-    if (p->required)
-        return qm__fail(error, QM_ERROR_INVALID, "parameter %s is missing",
-                        p->name);
+    if (strcmp(p->name, "vault") == 0 &&
+        !g_hash_table_contains(c->given, "config"))
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "parameter vault is missing; set it, or config");
     *ret = g_strdup(p->default_value);
     return true;
 }
@@ -65,7 +68,7 @@ resolve(qm_config *c, const qm_parameter *p)
     qm_param_problem problem;
     char *value;
 
-    if (parse_given(p, given, &value, &why))
+    if (parse_given(c, p, &value, &why))
         return value;
     value = p->salvage != NULL
                 ? p->salvage(given)
@@ -287,10 +290,12 @@ qm__config_equal(const qm_config *a, const qm_config *b)
 bool
 qm__config_check_vault(const qm_config *config, GError **error)
 {
-    g_autofree char *unused = NULL;
+    g_autofree char *vault = NULL;
 
-    return parse_given(qm__parameter_find("vault"),
-                       qm__config_given(config, "vault"), &unused, error);
+    return parse_given(or_defaults(config), qm__parameter_find("vault"), &vault,
+                       error) &&
+           (vault != NULL || qm__fail(error, QM_ERROR_INVALID,
+                                      "it has no vault until its first start"));
 }
 
 static const qm_transport_kind transports[] = {

@@ -35,7 +35,8 @@ typedef enum { QM_TLS_AUTO, QM_TLS_OFF, QM_TLS_ON } qm_tls;
 
 /* The values in effect.  Strings belong to the qm_config. */
 typedef struct {
-    const char *vault; /* see qm__config_check_vault() */
+    const char *vault;  /* see qm__config_check_vault() */
+    const char *config; /* file with the domain XML; NULL: none */
     const char *hypervisor;
     qm_stop stop_action; /* auto counts as save here, */
     bool stop_by_cause;  /* and sets this; see engine/state/stop-request.h */
@@ -111,6 +112,9 @@ typedef struct {
 typedef struct qm_config qm_config;
 
 #define QM_RESKEY "OCF_RESKEY_"
+/* Without the parameter vault, this meta attribute has the address.  Pacemaker
+ * would restart the VM if a parameter were added or removed. */
+#define QM_META_VAULT "quickmig-vault"
 
 /* From those entries of @list that read @prefix NAME=VALUE.  The last one of a
  * name counts. */

@@ -41,6 +41,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/edit/machine-type.h \
 	src/domain/edit/marks.c \
 	src/domain/edit/marks.h \
+	src/domain/edit/origin.c \
+	src/domain/edit/origin.h \
 	src/domain/edit/netmap.c \
 	src/domain/edit/netmap.h \
 	src/domain/edit/relocate.c \

@@ -196,6 +196,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/state/definition-sync.h \
 	src/engine/state/disk-journal.c \
 	src/engine/state/disk-journal.h \
+	src/engine/state/found-guest.c \
+	src/engine/state/found-guest.h \
 	src/engine/state/queue.c \
 	src/engine/state/queue.h \
 	src/engine/state/stop-request.c \

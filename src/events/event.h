@@ -64,6 +64,9 @@ typedef enum {
     QM_EV_CANCEL,
     QM_EV_RECEIPT,
     QM_EV_RECEIVER,
+    QM_EV_VM_CONFIGURED,
+    QM_EV_CONFIG_REJECTED,
+    QM_EV_CONFIG_OK,
 } qm_ev_type;
 
 /* A problem lasts until an event with the same topic and subject ends it. */
@@ -89,6 +92,7 @@ typedef enum {
     QM_TOPIC_HEALTH,
     QM_TOPIC_RESTARTS,
     QM_TOPIC_PROTECTION,
+    QM_TOPIC_CONFIG,
     QM_TOPIC_RESTORE_TEST,
     QM_TOPIC_BACKUP,
 } qm_topic;

@@ -37,6 +37,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/requests.h \
 	src/node/rbd/stale-guests.c \
 	src/node/reconcile/apply.c \
+	src/node/reconcile/define.c \
 	src/node/reconcile/attributes.c \
 	src/node/reconcile/attributes.h \
 	src/node/reconcile/guest-end.c \

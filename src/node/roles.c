@@ -93,4 +93,6 @@ const qm_role_row qm__roles[QM_ROLE_COUNT] = {
     [QM_ROLE_SPREAD] = {"--spread", .run = spread_main},
     [QM_ROLE_WITNESS] = {"--witness", qm__witness_main,
                          "cannot offer takeovers", .timeout_s = 120},
+    [QM_ROLE_DEFINE] = {"--define", qm__define_main,
+                        .failure = "cannot complete the VMs' resources"},
 };

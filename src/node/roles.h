@@ -31,6 +31,7 @@ typedef enum {
     QM_ROLE_BALANCE,
     QM_ROLE_SPREAD,
     QM_ROLE_WITNESS,
+    QM_ROLE_DEFINE,
     QM_ROLE_COUNT
 } qm_role;
 

@@ -204,6 +204,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/plan/reboots.h \
 	src/ops/protect/convert.c \
 	src/ops/protect/convert.h \
+	src/ops/protect/define-file.c \
+	src/ops/protect/define-file.h \
+	src/ops/protect/define.c \
+	src/ops/protect/define.h \
 	src/ops/protect/interrupted.c \
 	src/ops/protect/interrupted.h \
 	src/ops/protect/new-qemu.c \

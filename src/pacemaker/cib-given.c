@@ -279,6 +279,20 @@ literal_pairs(const qm_cib_rsc *r)
     return g_steal_pointer(&pairs);
 }
 
+/* Pacemaker passes no meta attribute of a resource to its agent. */
+static void
+add_addresses(const qm_cib *cib, qm_given *given)
+{
+    QM_EACH (r, cib->primitives) {
+        GHashTable *pairs = r->vm ? g_hash_table_lookup(given, r->id) : NULL;
+        const char *vault = qm__attr(r->meta, QM_META_VAULT);
+
+        if (pairs != NULL && vault != NULL &&
+            !g_hash_table_contains(pairs, "vault"))
+            g_hash_table_insert(pairs, g_strdup("vault"), g_strdup(vault));
+    }
+}
+
 qm_given *
 qm__given_literal(const qm_cib *cib)
 {
@@ -296,6 +310,7 @@ qm__given_literal(const qm_cib *cib)
             return NULL;
         g_hash_table_insert(given, g_strdup(r->vm ? r->id : DAEMON), pairs);
     }
+    add_addresses(cib, given);
     return g_steal_pointer(&given);
 }
 
@@ -312,6 +327,7 @@ qm__given_of(const qm_cib *cib, const char *node, int64_t deadline,
     if (given == NULL) {
         if (!qm__cib_given(cib->text, node, deadline, &given, error))
             return false;
+        add_addresses(cib, given);
         qm__read_cache_put(key, given, (GBoxedCopyFunc) g_hash_table_ref,
                            (GDestroyNotify) g_hash_table_unref);
     }

@@ -50,6 +50,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/edit/stop-hold.h \
 	src/pacemaker/edit/temporary.c \
 	src/pacemaker/edit/temporary.h \
+	src/pacemaker/edit/vm-complete.c \
+	src/pacemaker/edit/vm-complete.h \
 	src/pacemaker/edit/vm-config.c \
 	src/pacemaker/edit/vm-config.h \
 	src/pacemaker/edit/vm-settings.c \

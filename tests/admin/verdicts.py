@@ -319,7 +319,8 @@ class Play:
     def force(self, vms):
         """Boots the VMs on their destinations in spite of quickmig's ban."""
         self.lab.add(resources="".join(vm.primitive(nvpairs(
-            "meta_attributes", vm.name, {"allow-migrate": "false"}))
+            "meta_attributes", vm.name,
+            {"allow-migrate": "false", "quickmig-complete": "false"}))
             for vm in vms), constraints="".join(
                 location(vm.name, node, "-INFINITY", "not") for vm in vms
                 for node in NODES if node != vm.case.destination))

@@ -50,6 +50,7 @@ primitive() { # VirtualDomain|quickmig
     echo "primitive $1 \\"
     if [[ $1 == quickmig ]]; then
         echo "ocf:quickmig:VirtualMachine params vault=$VAULT reserve_disks=true \\"
+        echo "meta quickmig-complete=false \\"
     else
         echo "ocf:heartbeat:VirtualDomain params config=/root/web.xml hypervisor=qemu:///system \\"
     fi

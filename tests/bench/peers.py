@@ -173,7 +173,7 @@ class Quickmig(Peer):
         self.lab.on("n1", "quickmig", "vault", "create", self.vault,
                     "--xml", config)
         self.primitive(self.agent, [f"vault={self.vault}", *self.params],
-                       ["allow-migrate=true"])
+                       ["allow-migrate=true", "quickmig-complete=false"])
 
     def clean(self, node):
         # Its gates end with their QEMU; the LUNs must not be in use.

@@ -34,7 +34,7 @@ many() {
             "op monitor timeout=60s interval=10s" \
             "op migrate_to timeout=300s interval=0" \
             "op migrate_from timeout=180s interval=0" \
-            "meta allow-migrate=true target-role=Stopped"
+            "meta allow-migrate=true target-role=Stopped quickmig-complete=false"
     done >"$QM_LAB_DIR/shared/many.crm"
     on n1 crm --force configure load update "$SHARED/many.crm" >/dev/null 2>&1 ||
         die "crm configure"

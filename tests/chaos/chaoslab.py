@@ -221,7 +221,7 @@ class ChaosLab(benchlab.Lab):
                 operation("start", 180) + operation("stop", 300) +
                 operation("monitor", 30, 5) + operation("migrate_to", 300) +
                 operation("migrate_from", 180) +
-                f" meta {' '.join(META)}\n"
+                f" meta {' '.join(META)} quickmig-complete=false\n"
                 f"order {vm.name}-before-node Mandatory: {vm.name}:stop"
                 " node-clone:stop symmetrical=false")
 

@@ -139,9 +139,8 @@ cluster_empty() {
     local node lun
     on n1 crm_resource --cleanup >/dev/null 2>&1 &&
         cluster_idle &&
-        on n1 cibadmin --delete-all --force --xpath '//constraints/*' &&
         on n1 cibadmin --delete-all --force \
-            --xpath "//resources/*[@id != 'fence_lab']" &&
+            --xpath "//constraints/* | //resources/*[@id != 'fence_lab']" &&
         cluster_idle && all_online && _clear_fail_counts || return 1
     for node in $NODES; do
         on "$node" pkill -x quickmigd
@@ -291,6 +290,8 @@ primitive() {
             echo "<nvpair id='$id-${what}_attributes-${word%%=*}'" \
                 "name='${word%%=*}' value='${word#*=}'/>"
         done
+        [[ $what$agent != metaVirtualMachine ]] || # it stays as it is written
+            echo "<nvpair id='$id-as-written' name='quickmig-complete' value='false'/>"
         echo "</${what}_attributes>"
     done
     echo "<operations>"

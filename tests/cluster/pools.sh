@@ -61,7 +61,8 @@ plain_vm() {
 }
 
 vault_of() {
-    on "$(any_node)" crm_resource -r "$1" --get-parameter vault
+    on "$(any_node)" crm_resource -r "$1" --get-parameter vault 2>/dev/null ||
+        on "$(any_node)" crm_resource -r "$1" --meta --get-parameter quickmig-vault
 }
 
 other_node() {

@@ -214,7 +214,8 @@ no_reservations() {
     on n1 crm configure primitive vm2 ocf:quickmig:VirtualMachine \
         params vault="${VM_VAULT[vm2]}" allow_unfenced=true \
         op start timeout=180s interval=0 op stop timeout=300s interval=0 \
-        op monitor timeout=30s interval=10s meta target-role=Stopped
+        op monitor timeout=30s interval=10s \
+        meta target-role=Stopped quickmig-complete=false
     cluster_idle
     succeeds start OCF_RESKEY_allow_unfenced=true
     guest_wait_ticks vm2 5 60 || die "vm2 does not tick"

@@ -47,14 +47,15 @@ is_no_host() {
 }
 
 cluster_up 3
-node_daemons_up
 remote_daemon
-vm_create vm1 lun -- --ip 10.77.0.101
-vm_start vm1
+on n1 quickmig pool add vms "$SHARED/vaults" || die "no pool"
+read -ra disk <<<"$(vm_disk_create vm1 lun)"
+lab vm-xml vm1 "${disk[@]}" --ip 10.77.0.101 >"$QM_LAB_DIR/shared/vm1.xml"
+say "--- one line defines vm1 as a guest node"
+on n1 crm configure primitive vm1 ocf:quickmig:VirtualMachine \
+    config="$SHARED/vm1.xml" meta remote-addr=10.77.0.254 remote-node=guest1
+guest_wait_ticks vm1 5 60 || die "vm1 does not boot"
 vm_remember vm1
-say "--- vm1 becomes a guest node"
-on n1 crm_resource -r vm1 --meta -p remote-addr -v 10.77.0.254
-on n1 crm_resource -r vm1 --meta -p remote-node -v guest1
 answers
 cluster_idle
 vm_same_boot vm1

@@ -97,7 +97,7 @@ check_parameter(xmlNode *node, const qm_parameter *p)
     xmlNode *content = child(node, "content");
 
     check_attribute(node, "name", p->name);
-    check_attribute(node, "required", p->required ? "1" : "0");
+    check_attribute(node, "required", "0");
     check_attribute(node, "reloadable", p->reloadable ? "1" : "0");
     check_attribute(node, "unique-group", p->unique ? p->name : "");
     check_attribute(node, "unique", ""); /* OCF 1.0's word */

@@ -719,6 +719,10 @@ check_PROGRAMS += tests/unit/fit_test
 TESTS += tests/unit/fit_test
 tests_unit_fit_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/domain_origin_test
+TESTS += tests/unit/domain_origin_test
+tests_unit_domain_origin_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/netmap_test
 TESTS += tests/unit/netmap_test
 tests_unit_netmap_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

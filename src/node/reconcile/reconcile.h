@@ -7,6 +7,7 @@
  * Brings VMs back without an administrator; see doc/internals/reconciler.md.
  */
 #include <glib.h>
+#include "pacemaker/model/cib-model.h"
 
 /* In the daemon: runs passes from now on. */
 void qm__reconcile_begin(void);
@@ -30,5 +31,10 @@ int qm__balance_main(void);
 
 /* Adds the VMs whose start waits for storage to a health report. */
 void qm__reconcile_report_waiting(GString *entries);
+
+/* define.c.  Starts `quickmigd --define` if a resource in @cib needs it.
+ * True: one may need it soon, after its probes or its start. */
+bool qm__defines_start(const qm_cib *cib);
+int qm__define_main(void);
 
 #endif

@@ -269,6 +269,7 @@ end_leftovers(const round_state *r)
                    qm__cib_primitive(r->snapshot.cib, ev->subject) == NULL) {
             end_problems(r->in, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_VM_STABLE, ev->subject);
+            qm__problem_gone(r->in, 0, QM_EV_CONFIG_OK, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_BACKUP_OK, ev->subject);
             qm__problem_gone(r->in, 0, QM_EV_RESTORE_TEST_OK, ev->subject);
         }

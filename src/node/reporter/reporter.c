@@ -3,7 +3,7 @@
 /*
  * Pacemaker stops quickmigd in standby and without quorum, when there is most
  * to report.  So the reporter outlives it, and ends with Pacemaker instead.  It
- * changes nothing in the cluster.
+ * changes nothing in the cluster itself.
  */
 #include "config.h"
 #include <malloc.h>
@@ -25,11 +25,13 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/fence-watch.h"
 #include "replica.h"
+#include "node/reconcile/reconcile.h"
 #include "node/roles.h"
 #include "reporter.h"
 
 #define PROGRAM       "program" /* a file: which one quickmigd was started from */
 #define INSPECT       "inspect\n" /* a message to the first reporter */
+#define CIB_FILE      "/var/lib/pacemaker/cib/cib.xml"
 #define TICK_MS       1000
 #define CALL          (10 * QM_S)
 #define START_EVERY   (10 * QM_S)
@@ -49,10 +51,12 @@ typedef struct {
     qm_inspection cluster, storage, notes, links;
     GHashTable *left; /* for the next inspection */
     int64_t cib_read_at, settled_at, witness_at;
+    int64_t cib_written; /* the time of CIB_FILE */
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
     bool changed; /* the log, since the outbox has seen it */
     bool daemon;  /* quickmigd runs here */
     bool inspect; /* it has started or stopped on some node */
+    bool defining; /* a resource is about to be completed */
 } reporter;
 
 /* --- its start and end --------------------------------------------------- */
@@ -94,24 +98,41 @@ is_wanted(const qm_cib *cib)
     return qm__daemon_runs();
 }
 
+/* Pacemaker writes the file whenever the configuration has changed. */
+static bool
+is_reconfigured(reporter *r, bool seen)
+{
+    struct stat st = {0};
+    int64_t written;
+
+    (void) stat(CIB_FILE, &st); /* else it is noticed later */
+    written = st.st_mtim.tv_sec * QM_S + st.st_mtim.tv_nsec / 1000;
+    if (seen)
+        r->cib_written = written;
+    return written != r->cib_written;
+}
+
 /* False: it has to end. */
 static bool
 read_cib(reporter *r)
 {
     bool soon = !r->has_key || qm__mesh_lacks_key(r->replica.mesh) ||
-                !qm__passed(r->settled_at);
+                !qm__passed(r->settled_at) || r->defining ||
+                is_reconfigured(r, false);
     g_autoptr(GError) why = NULL;
     g_autoptr(qm_cib) cib = NULL;
     const char *name;
 
     if (!qm__passed(r->cib_read_at + (soon ? CIB_SOONEST : CIB_EVERY)))
         return true;
+    (void) is_reconfigured(r, true);
     r->outbox.quorate =
         qm__cib_load(qm__deadline_in(CALL), &cib, &why) && cib->quorum;
     r->cib_read_at = qm__now();
     qm__role_restart_timeout();
     if (cib == NULL)
         return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    r->defining = qm__defines_start(cib);
     if (qm__cib_has_new_boot(cib))
         qm__fencing_look();
     if (qm__mesh_configure(r->replica.mesh, cib) || !r->has_key)
@@ -121,7 +142,7 @@ read_cib(reporter *r)
     r->has_key = qm__cib_permanent(cib, r->self.name, QM_NODE_KEY) != NULL;
     name = qm__cib_property(cib, "cluster-name");
     r->outbox.cluster = g_intern_string(name != NULL ? name : "");
-    return is_wanted(cib) && is_current_program(false) &&
+    return (r->defining || is_wanted(cib)) && is_current_program(false) &&
            (r->has_key || qm__daemon_runs());
 }
 

@@ -50,8 +50,10 @@ qm__check_newcomer(const qm_op_context *ctx, const char *xml, const char *vault,
 {
     if (others == NULL)
         return qm__check_owner(ctx, xml, vault, false, error);
-    return check(
-        ctx,
-        (qm_claim){.vault = vault, .xml = xml, .trusts_us = others->since_us},
-        others->resources, error);
+    return check(ctx,
+                 (qm_claim){.vault = vault,
+                            .xml = xml,
+                            .resource = others->resource,
+                            .trusts_us = others->since_us},
+                 others->resources, error);
 }

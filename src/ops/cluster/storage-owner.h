@@ -17,6 +17,7 @@ bool qm__check_owner(const qm_op_context *ctx, const char *xml,
 typedef struct {
     GPtrArray *resources; /* qm_resource */
     int64_t since_us;     /* wall clock: when the first was checked */
+    const char *resource; /* that the VM has already; or NULL */
 } qm_newcomers;
 
 /* The same for one more of them; @others may be NULL. */

@@ -255,7 +255,7 @@ inherit_parameters(const qm_op_context *ctx, const qm_new_vm *vm,
     for (size_t i = 0; i < count; i++) {
         const char *value = qm__config_given(vm->config, table[i].name);
 
-        if (value != NULL && strcmp(table[i].name, "vault") != 0)
+        if (value != NULL && !table[i].unique)
             g_ptr_array_add(list, g_strconcat(table[i].name, "=", value, NULL));
     }
     g_ptr_array_add(list, NULL);

@@ -280,6 +280,10 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
     g_auto(qm_vault_login) login = {0};
     bool ok;
 
+    if (t->vault == NULL && qm__vm_params(t)->config != NULL)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "resource %s has no vault until its first start",
+                        t->resource);
     if (t->vault == NULL)
         return qm__fail(
             error, QM_ERROR_INVALID,

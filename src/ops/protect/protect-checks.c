@@ -285,6 +285,7 @@ check_storage(protection *p, GError **error)
 static bool
 make_plan(protection *p, GError **error)
 {
+    const char *id = p->before != NULL ? p->before->id : p->request->resource;
     g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
@@ -295,11 +296,10 @@ make_plan(protection *p, GError **error)
         cib = qm__vd_flatten(whole, p->before->id);
     }
     p->rate = qm__slowest_rate(cib);
-    if (!(p->before != NULL
-              ? qm__vm_config_plan_for(cib, p->before->id, p->url->text,
-                                       p->ctx->connect, p->dom->vcpus,
-                                       p->dom->memory, p->request->stopped,
-                                       &p->plan, error)
+    if (!(id != NULL
+              ? qm__vm_config_plan_for(cib, id, p->url->text, p->ctx->connect,
+                                       p->dom->vcpus, p->dom->memory,
+                                       p->request->stopped, &p->plan, error)
               : qm__vm_config_plan(cib, p->dom->name, p->url->text,
                                    p->ctx->connect, p->dom->vcpus,
                                    p->dom->memory, p->request->stopped,
@@ -337,6 +337,8 @@ check_recovery(protection *p, GError **error)
         return false;
     p->reprotect = p->formatted = true;
     p->rate = MAX(p->rate, qm__vault_rate(vault));
+    if (p->request->resource != NULL)
+        return true;
     return qm__check_owner(p->ctx, p->xml, p->url->text, false, error) &&
            qm__preflight_disks(p->ctx, QM_PREFLIGHT_UNFENCED, p->dom, p->url,
                                &p->checks, error);

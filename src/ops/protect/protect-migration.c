@@ -156,7 +156,8 @@ apply_defaults(qm_protect_result *p, const qm_cib *cib, char **uri,
         !read_default(cib, DEFAULT_SECRET, "image_secret", &secret, error) ||
         !qm__protect_find_secret(p, error))
         return false;
-    if (again && (usual != NULL || secret != NULL))
+    if (again && p->request->resource == NULL &&
+        (usual != NULL || secret != NULL))
         qm__previous_params_find(p->plan, NULL);
     if (p->plan->more == NULL && *uri == NULL)
         *uri = g_steal_pointer(&usual);

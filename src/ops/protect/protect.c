@@ -294,7 +294,7 @@ plan(protection *p, GError **error)
         return false;
     p->checked = true;
     timed->move_timeout = qm__move_time(asked, p->dom->memory, p->rate);
-    if (p->reprotect)
+    if (p->reprotect && request->resource == NULL)
         restore_params(p);
     return (request->dry_run && p->before == NULL) ||
            check_cluster(timed, error);

@@ -34,6 +34,7 @@ typedef struct {
     bool approved;  /* @stopped may stop a running guest */
     bool recover; /* only recreate the resource of @vault, in whatever state */
     bool dry_run;
+    const char *resource; /* that an administrator has written; see define.h */
 } qm_protect_request;
 
 /* What the operation found and planned; also its working state. */

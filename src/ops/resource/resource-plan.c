@@ -48,8 +48,10 @@ read_given(const qm_cib *cib, qm_given **ret, GError **error)
     return true;
 }
 
+/* Does another resource than @id have it? */
 static bool
-check_vault(const qm_cib *cib, const char *vault, GError **error)
+check_vault(const qm_cib *cib, const char *id, const char *vault,
+            GError **error)
 {
     g_autoptr(qm_given) given = NULL;
 
@@ -57,9 +59,9 @@ check_vault(const qm_cib *cib, const char *vault, GError **error)
         return false;
     QM_EACH (n, cib->primitives) {
         const char *its = given != NULL ? qm__given_get(given, n->id, "vault")
-                                        : qm__attr(n->params, "vault");
+                                        : qm__rsc_param(n, "vault");
 
-        if (n->vm && g_strcmp0(its, vault) == 0)
+        if (n->vm && !qm__same(n->id, id) && g_strcmp0(its, vault) == 0)
             return qm__fail(
                 error, QM_ERROR_REFUSED,
                 "resource %s has this vault already: it is protected", n->id);
@@ -220,8 +222,9 @@ qm__vm_config_plan_for(const qm_cib *cib, const char *id, const char *vault,
                        bool stopped, qm_vm_config **ret, GError **error)
 {
     g_autoptr(qm_vm_config) p = g_new0(qm_vm_config, 1);
+    const qm_cib_rsc *written = qm__cib_primitive(cib, id);
 
-    if (!check_vault(cib, vault, error))
+    if (!check_vault(cib, id, vault, error))
         return false;
     p->id = g_strdup(id);
     p->vault = g_strdup(vault);
@@ -240,7 +243,8 @@ qm__vm_config_plan_for(const qm_cib *cib, const char *id, const char *vault,
             !check_free(cib, QM_CLONE_ID, error))
             return false;
     }
-    if (!find_allowed(cib, p, error))
+    /* Whoever has written its resource also says where it may run. */
+    if ((written == NULL || !written->vm) && !find_allowed(cib, p, error))
         return false;
     *ret = g_steal_pointer(&p);
     return true;
@@ -253,7 +257,7 @@ qm__vm_config_plan(const qm_cib *cib, const char *vm_name, const char *vault,
 {
     g_autofree char *id = choose_id(cib, vm_name);
 
-    return check_vault(cib, vault, error) && check_free(cib, id, error) &&
+    return check_vault(cib, NULL, vault, error) && check_free(cib, id, error) &&
            qm__vm_config_plan_for(cib, id, vault, hypervisor, vcpus, memory,
                                   stopped, ret, error);
 }

@@ -345,14 +345,21 @@ update_resource(const relocation *r, GError **error)
     g_autoptr(GString) xml = g_string_new("<configuration><constraints>");
     g_autoptr(GPtrArray) ties = NULL;
     g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *own;
+    bool chosen;
 
     if (!qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
         return false;
+    own = qm__cib_primitive(cib, id);
+    chosen = own != NULL &&
+             qm__same(qm__attr(own->meta, QM_META_VAULT), r->from) &&
+             qm__attr(own->params, "vault") == NULL;
     ties = qm__storage_deps_find(cib, id, paths);
     qm__storage_deps_xml(ties, id, xml);
     g_string_append(xml, "</constraints></configuration>");
     if ((ties->len > 0 && !qm__cib_apply(xml->str, error)) ||
-        !qm__resource_set(id, false, "vault", r->to, error))
+        !qm__resource_set(id, chosen, chosen ? QM_META_VAULT : "vault", r->to,
+                          error))
         return false;
     QM_CRASH_POINT("vault-configured");
     return true;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include "base/fail.h"
 #include "base/strv.h"
+#include "config/params.h"
 #include "domain/domxml-internal.h"
 #include "elements.h"
 #include "pacemaker/backup-failure.h"
@@ -22,7 +23,8 @@ static const char temporary[] =
     "@id = concat(/*/@resource, '-reboot-here') or "
     "@id = concat(/*/@resource, '-quickmig-stop')]";
 static const char state[] =
-    "primitive/*/nvpair[@name='vault' or @name='target-role' or "
+    "primitive/*/nvpair[@name='vault' or @name='config' or "
+    "@name='" QM_META_VAULT "' or @name='target-role' or "
     "@name='is-managed' or @name='maintenance' or @name='quickmig-stop' or "
     "@name='" QM_META_BACKUP_FAILED "' or @name='" QM_META_RESTORE_TEST "']";
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "base/parse.h"
 #include "cib-model.h"
+#include "config/params.h"
 
 #define OP_TIMEOUT 20000 /* ms: Pacemaker's own default */
 
@@ -147,9 +148,11 @@ qm__rsc_param(const qm_cib_rsc *r, const char *name)
 {
     const char *value = qm__attr(r->params, name);
 
-    return value != NULL || r->template == NULL
-               ? value
-               : qm__attr(r->template->params, name);
+    if (value == NULL && r->template != NULL)
+        value = qm__attr(r->template->params, name);
+    return value == NULL && qm__same(name, "vault")
+               ? qm__attr(r->meta, QM_META_VAULT)
+               : value;
 }
 
 const char *

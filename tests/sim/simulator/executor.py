@@ -82,6 +82,7 @@ class Executor:
         self.latest = {}                # resource: Action
         self.stop_parameters = {}       # resource: what its stop gets
         self.forgotten = set()          # once their action has ended
+        self.unrecorded = set()         # their next result is lost
         self.started = set()            # of other providers
 
     def record(self, action, code, status=DONE, reason=""):
@@ -197,6 +198,12 @@ class Executor:
         if resource in self.forgotten:
             self.forget(resource)
             return False
+        if resource in self.unrecorded:
+            self.unrecorded.remove(resource)
+            changed = self.cib.changed
+            self.forget(resource)
+            self.cib.changed = changed
+            return True
         self.finish(action, code, reason)
         if action.interval:
             self.monitors[resource] = action

@@ -170,7 +170,8 @@ class Steps:
                                 "--xml", f"{vault}.xml", "--json")
         self.cib.add("resources", primitive(
             name, "VirtualMachine", [f"vault={vault}", *parameters],
-            ["allow-migrate=true", "resource-stickiness=200"] +
+            ["allow-migrate=true", "resource-stickiness=200",
+             "quickmig-complete=false"] +
             ["target-role=Stopped"] * (place == "off"),
             dict(start=0, stop=0, migrate_to=0, migrate_from=0, monitor=30)))
         if self.cib.root.xpath("//clone[@id='node-clone']"):
@@ -188,6 +189,19 @@ class Steps:
     def do_configure(self, section, *xml):
         for element in xml:
             self.cib.add(section, element)
+
+    def do_write(self, name, *settings):
+        """As crm configure load update: a primitive without operations."""
+        meta = [s[5:] for s in settings if s.startswith("meta:")]
+        self.cib.remove(self.cib.root.xpath("//primitive[@id=$id]", id=name))
+        self.cib.add("resources", (
+            f"<primitive id='{name}' class='ocf' provider='quickmig' "
+            "type='VirtualMachine'>" + pairs(name, "instance_attributes", [
+                s for s in settings if not s.startswith("meta:")]) +
+            pairs(name, "meta_attributes", meta) + "</primitive>"))
+
+    def do_unrecorded(self, node, name):
+        self.world.controller.executors[node].unrecorded.add(name)
 
     def do_agent(self, node, action, name, *parameters):
         yield from self.command(
