@@ -387,14 +387,19 @@ run_keeps_filling() {
     on n1 sh -c 'rm /run/quickmig/vm/*/room; cat /dev/zero >>/run/full 2>/dev/null; true'
     # shellcheck disable=SC2016 # for the node's shell
     writer=$(on n1 sh -c '(while sleep 0.1; do printf %65536s; done) >>/run/full 2>/dev/null & echo $!')
-    [[ $(code n1 stop) == 0 ]] || die "stop: $(<"$QM_LAB_DIR/out")"
+    : >"$QM_LAB_DIR/out"
+    code n1 stop >"$QM_LAB_DIR/code" &
+    lab_wait_until 60 grep -q 'stop: stop: .*No space' "$QM_LAB_DIR/out" ||
+        die "libvirt needs no space: $(<"$QM_LAB_DIR/out")"
     on n1 kill "$writer"
     empty_run n1
+    wait $!
+    [[ $(<"$QM_LAB_DIR/code") == 0 ]] || die "stop: $(<"$QM_LAB_DIR/out")"
     [[ $(vm_record vm1 state) == SAVED ]] || die "not saved: $(<"$QM_LAB_DIR/out")"
     must n1 vm1 start
     vm_same_boot vm1
     maintenance false
-    shown "/run keeps filling: saved; same boot"
+    shown "/run keeps filling: the stop waits, and saves; same boot"
 }
 
 # The same action with less and less, until it cannot even say so.

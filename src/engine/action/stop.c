@@ -228,6 +228,8 @@ observe(qm_stopping *s, bool troubled)
 static void
 begin_attempt(qm_stopping *s)
 {
+    bool was_local = s->obstacle == QM_OBSTACLE_LOCAL;
+
     (void) qm__lift_limits();
     (void) qm__engine_identify(s->e, &s->vm);   /* else it was never here */
     (void) qm__engine_need_cluster(s->e, NULL); /* else the steps fail */
@@ -242,6 +244,9 @@ begin_attempt(qm_stopping *s)
     (void) found_mount(s, QM_OBSTACLE_FULL, qm__full_mount_of_guest(s->vm.uuid),
                        FULL);
     s->obstacle = QM_OBSTACLE_NONE;
+    /* Now and then it is tried all the same: that may not be the cause. */
+    if (was_local && s->attempts % 16 != 1 && lacks_means(s))
+        s->facts |= QM_IS_OPENED;
 }
 
 /* A save may pause the guest, so it is repeated less and less often.  The
