@@ -445,7 +445,7 @@ power_off:
     :: else -> goto done
     fi;
 blind:
-    /* Without the vault: action/without-vault.c. */
+    /* Without the vault: action/stop-steps.c. */
     skip;
     d_step {
         unknown = 1;

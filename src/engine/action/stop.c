@@ -259,6 +259,7 @@ retry(qm_stopping *s, GError **error)
 
     s->unopened.params = s->e->params;
     s->unopened.t = s->e->t;
+    s->unopened.record = s->e->record;
     qm__engine_close(s->e);
     *s->e = s->unopened;
     s->attempts++;

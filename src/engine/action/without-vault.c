@@ -7,12 +7,10 @@
  * in for that, too.
  */
 #include "config.h"
-#include <string.h>
 #include "base/daemon.h"
 #include "base/fail.h"
 #include "pacemaker/model/list.h"
 #include "engine/access/iscsi/reserved.h"
-#include "engine/engine-private.h"
 #include "engine/fencing/fencing.h"
 #include "virt/stall.h"
 #include "stop-steps.h"
@@ -226,10 +224,7 @@ qm__engine_vouched(qm_engine *e, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
-    if (qm__engine_is_stalled(e, NULL) || qm__engine_is_live(e, &why) ||
-        qm__engine_is_stalled(e, why))
-        return true;
-    if (why != NULL)
-        g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__engine_is_stalled(e, NULL) || qm__engine_is_live(e, &why) ||
+           qm__engine_is_stalled(e, why) ||
+           (why != NULL && qm__propagate(error, &why));
 }

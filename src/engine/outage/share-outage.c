@@ -182,7 +182,7 @@ can_hasten_failover(qm_engine *e)
 
     if (!qm__engine_delays_fencing(e))
         return false;
-    if (qm__engine_identify(e, &vm) && !qm__pause_is_ours(vm.uuid))
+    if (e->record.state != QM_STATE_SAVING && qm__engine_identify(e, &vm))
         hung = qm__outage_of_guest(vm.uuid);
     return hung == NULL || qm__engine_awaits_fencing(e);
 }
