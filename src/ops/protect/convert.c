@@ -6,7 +6,10 @@
  */
 #include "config.h"
 #include <string.h>
+#include <uuid/uuid.h>
+#include "base/share-files.h"
 #include "base/strv.h"
+#include "domain/domxml-text.h"
 #include "base/timeouts.h"
 #include "convert.h"
 #include "ops/check/preflight.h"
@@ -77,20 +80,53 @@ read_saved_xml(const protection *p)
     return xml;
 }
 
+/* libvirt would make up a UUID at each start.  This one is the same in the
+ * preview, and that of a definition that libvirt has. */
+static char *
+with_uuid(const protection *p, const char *xml)
+{
+    const char *end = strstr(xml, "</name>");
+    g_autoptr(qm_domxml) known = NULL;
+    char text[UUID_STR_LEN];
+    uuid_t uuid;
+
+    if (end == NULL || strstr(xml, "<uuid") != NULL)
+        return g_strdup(xml);
+    if (p->xml != NULL && qm__domxml_parse(p->xml, &known, NULL))
+        memcpy(uuid, known->uuid, sizeof uuid);
+    else
+        uuid_generate_sha1(uuid, *uuid_get_template("url"), xml, strlen(xml));
+    uuid_unparse_lower(uuid, text);
+    end += strlen("</name>");
+    return g_strdup_printf("%.*s\n  <uuid>%s</uuid>%s", (int) (end - xml), xml,
+                           text, end);
+}
+
+static bool
+read_file(const protection *p, char **ret, GError **error)
+{
+    g_autoptr(qm_secret_text) data = NULL, xml = NULL;
+    size_t length;
+
+    if (!qm__file_load(p->before->config, &data, &length, error) ||
+        !qm__domxml_decode(data, length, &xml, error))
+        return false;
+    *ret = with_uuid(p, xml);
+    return true;
+}
+
 /* VirtualDomain boots the file, whatever definition libvirt keeps.  A transient
  * guest's XML is that file with the addresses and devices that it has got. */
 bool
 qm__convert_read_xml(protection *p, GError **error)
 {
     bool runs = p->defined & QM_DEFINED_ACTIVE;
-    g_autoptr(qm_domxml) dom = NULL;
     char *xml;
 
     if (runs && !(p->defined & QM_DEFINED_PERSISTENT))
         return true;
     xml = read_saved_xml(p);
-    if (xml == NULL &&
-        !qm__op_load_xml(NULL, p->before->config, &xml, &dom, error))
+    if (xml == NULL && !read_file(p, &xml, error))
         return qm__fail_prefixed(error, "config of %s, on %s: ", p->before->id,
                                  p->self.name);
     qm__secret_free(p->xml);
