@@ -329,6 +329,8 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
     cli_patient_clocks(p);
     cli_patient_setup(&p->setup);
     cli_patient_sbd(&p->sbd);
+    (void) g_file_get_contents("/proc/drbd", &p->drbd, NULL,
+                               NULL); /* or none */
     cli_patient_workers(p);
 }
 
@@ -364,5 +366,6 @@ cli_patient_clear(cli_patient *p)
     g_clear_pointer(&p->pools, g_ptr_array_unref);
     g_clear_pointer(&p->clocks, g_array_unref);
     cli_setup_clear(&p->setup);
+    g_free(p->drbd);
     cli_sbd_clear(&p->sbd);
 }

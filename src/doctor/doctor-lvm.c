@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * VMs on logical volumes.  Two hosts that change an unlocked volume group give
- * out the same extents twice.  A reservation covers the whole LUN, so a failed
- * node is fenced as a whole, and by Pacemaker.
+ * VMs on logical volumes, and on DRBD.  Two hosts that change an unlocked
+ * volume group give out the same extents twice.  A reservation covers the whole
+ * LUN, so a failed node is fenced as a whole, and by Pacemaker.
  */
 #include "config.h"
 #include <string.h>
@@ -170,4 +170,29 @@ cli_check_volumes(cli_examination *x)
     }
     if (shared)
         check_fencing(x);
+}
+
+/* Two primaries need stonith_admin-fence-peer.sh, which reads DRBD_PEERS and
+ * the devices in /proc/drbd.  Only DRBD 8 has those. */
+void
+cli_check_drbd(cli_examination *x)
+{
+    const cli_patient *p = x->patient;
+    g_autoptr(GPtrArray) carriers = NULL;
+
+    if (p->drbd == NULL || g_str_has_prefix(p->drbd, "version: 8."))
+        return;
+    carriers = qm__carriers(p->cib);
+    QM_EACH_IN (const qm_carrier, c, carriers)
+        if (c->kind == QM_CARRIER_DRBD && c->promoted && c->everywhere)
+            cli_find(
+                x, CLI_ERROR, c->own,
+                g_strdup_printf(
+                    "DRBD with two primaries is supported only with DRBD 8.4, "
+                    "which %s "
+                    "does not run: when a node fails, the fence handler fails, "
+                    "and the other node's writes stay suspended",
+                    cli_self_name(p)),
+                g_strdup("use the kernel's own drbd module, or one "
+                         "primary: see doc/guides/two-nodes-drbd.md"));
 }

@@ -91,6 +91,8 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_VMS, .run = cli_check_attached},
     {"shared-lvm", "shared volume groups are locked, active and fenced",
      CLI_NEEDS_VMS, .run = cli_check_volumes},
+    {"drbd", "DRBD with two primaries can fence its peer", CLI_NEEDS_CLUSTER,
+     .run = cli_check_drbd},
     {"snapshots", "every node can reach every VM's newest data", CLI_NEEDS_VMS,
      .each_vm = cli_check_snapshots},
     {"moving-storage", "VMs are colocated with their storage resources",

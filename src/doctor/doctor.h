@@ -127,6 +127,7 @@ typedef struct {
     GPtrArray *attached;      /* cli_attached_lun; NULL: not looked for */
     bool takes_keys;          /* multipathd; not asked where no LUN needs it */
     GPtrArray *volumes;       /* cli_volume; NULL: not looked for */
+    char *drbd;               /* /proc/drbd; NULL: the module is not loaded */
     GError *volumes_error;    /* their groups are unknown */
     GPtrArray *secrets;       /* cli_finding; NULL: not looked for */
     GPtrArray *direct;        /* cli_finding; NULL: not tested */
@@ -319,6 +320,7 @@ void cli_check_rbd(cli_examination *x);
 
 /* doctor-lvm.c */
 void cli_check_volumes(cli_examination *x);
+void cli_check_drbd(cli_examination *x);
 
 /* doctor-events.c */
 void cli_check_notifications(cli_examination *x);

@@ -124,12 +124,46 @@ only_a_clone_allows_migration(void **state)
                 "allow-migrate=false");
 }
 
+static void
+two_primaries_need_drbd_8(void **state)
+{
+#define DRBD(primaries)                                                        \
+    "<clone id='c'><meta_attributes id='m'><nvpair id='p' name='promotable' "  \
+    "value='true'/><nvpair id='n' name='promoted-max' value='" primaries "'/>" \
+    "</meta_attributes><primitive id='d' class='ocf' provider='linbit' "       \
+    "type='drbd'>"                                                             \
+    "<instance_attributes id='i'><nvpair id='r' name='drbd_resource' "         \
+    "value='vms'/>"                                                            \
+    "</instance_attributes></primitive></clone>"
+    static const struct {
+        const char *resources, *proc;
+        unsigned errors;
+    } cases[] = {
+        {DRBD("2"), "version: 9.2.12 (api:2/proto:118-122)\n", 1},
+        {DRBD("2"), "version: 8.4.11 (api:1/proto:86-101)\n", 0},
+        {DRBD("2"), NULL, 0},
+        {DRBD("1"), "version: 9.2.12 (api:2/proto:118-122)\n", 0},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        cli_patient p = {.cib = parse(cases[i].resources, ""),
+                         .drbd = (char *) cases[i].proc};
+        g_autoptr(GPtrArray) found =
+            g_ptr_array_new_with_free_func(cli_finding_free);
+        cli_examination x = {.patient = &p, .findings = found};
+
+        cli_check_drbd(&x);
+        assert_int_equal(found->len, cases[i].errors);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(findings),
         cmocka_unit_test(output_of_vgs),
+        cmocka_unit_test(two_primaries_need_drbd_8),
         cmocka_unit_test(only_a_clone_allows_migration),
     };
 
