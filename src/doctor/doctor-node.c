@@ -124,7 +124,7 @@ cli_check_clock(cli_examination *x)
 
     if (p->clock_known && !p->clock_synchronized)
         cli_find(x, CLI_INFO, cli_self_name(p),
-                 g_strdup("the clock is not synchronized: failover needs the "
+                 g_strdup("the clock is not synchronized: Pacemaker needs the "
                           "nodes' clocks to agree"),
                  g_strdup("systemctl enable --now chrony"));
 }

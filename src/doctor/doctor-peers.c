@@ -46,15 +46,16 @@ cli_check_clocks(cli_examination *x)
 
         if (off <= APART || (node = name_of(x->patient, c->node)) == NULL)
             continue;
-        cli_find(x, off > ALLOWED ? CLI_ERROR : CLI_WARNING, node,
-                 g_strdup_printf(
-                     "its clock is %.1f s %s that of %s; failover compares the "
-                     "nodes' times, and tolerates a skew of %d s",
-                     (double) ABS(c->ahead) / (double) QM_S,
-                     c->ahead > 0 ? "ahead of" : "behind",
-                     cli_self_name(x->patient), (int) (ALLOWED / QM_S)),
-                 g_strdup("systemctl enable --now chrony   # on both, then: "
-                          "chronyc makestep"));
+        cli_find(
+            x, off > ALLOWED ? CLI_ERROR : CLI_WARNING, node,
+            g_strdup_printf("its clock is %.1f s %s that of %s; Pacemaker "
+                            "orders actions by "
+                            "their nodes' times, so keep the skew below %d s",
+                            (double) ABS(c->ahead) / (double) QM_S,
+                            c->ahead > 0 ? "ahead of" : "behind",
+                            cli_self_name(x->patient), (int) (ALLOWED / QM_S)),
+            g_strdup("systemctl enable --now chrony   # on both, then: "
+                     "chronyc makestep"));
     }
 }
 

@@ -51,18 +51,16 @@ look_at_disks(cli_sbd *s, const char *list)
 void
 cli_patient_sbd(cli_sbd *s)
 {
-    g_autofree char *devices = qm__sbd_setting("SBD_DEVICE"), *identity = NULL;
+    g_autofree char *identity = NULL;
+    const qm_sbd sbd = qm__sbd_read();
 
     s->disks = g_ptr_array_new_with_free_func(free_disk);
-    s->runs = qm__sbd_runs();
+    s->runs = sbd.runs;
     s->file = qm__sbd_file();
-    s->watchdog = qm__sbd_setting("SBD_WATCHDOG_DEV");
+    s->watchdog = g_strdup(sbd.armed ? sbd.device : NOTHING);
     (void) qm__watchdog_load(NULL, qm__deadline_in(CALL), &s->fencing,
                              NULL); /* the check "cluster" says so */
-    if (s->watchdog == NULL)
-        s->watchdog = g_strdup(DEFAULT);
-    if (devices != NULL)
-        look_at_disks(s, devices);
+    look_at_disks(s, sbd.disks);
     s->soft = g_file_get_contents(IDENTITY, &identity, NULL, NULL) &&
               g_str_has_prefix(identity, SOFTDOG);
 }
@@ -163,12 +161,11 @@ check_watchdog_fencing(cli_examination *x)
 {
     const qm_watchdog *w = &x->patient->sbd.fencing;
     const char *property = qm__watchdog_property(x->patient->cib);
-    cli_severity severity = w->relied_on ? CLI_ERROR : CLI_WARNING;
 
-    if (property == NULL || w->timeout_s == 0)
+    if (property == NULL || w->wait_s == 0 || w->timeout_s == 0)
         return;
     if (w->flaw == QM_WATCHDOG_HAS_DISK)
-        cli_find(x, severity, "cluster",
+        cli_find(x, CLI_ERROR, "cluster",
                  g_strdup_printf("%s is set, but SBD has a disk: a node that "
                                  "still reaches it counts as fenced and keeps "
                                  "running",
@@ -178,7 +175,7 @@ check_watchdog_fencing(cli_examination *x)
                                  property));
     else if (w->flaw == QM_WATCHDOG_SLOW_QUORUM)
         cli_find(
-            x, severity, "cluster",
+            x, CLI_ERROR, "cluster",
             g_strdup_printf("the quorum device's sync_timeout exceeds the "
                             "watchdog's %u s: sbd does not finish starting, "
                             "and so Pacemaker does not start",
@@ -197,6 +194,21 @@ check_watchdog_fencing(cli_examination *x)
 }
 
 static void
+check_property_name(cli_examination *x)
+{
+    const char *ignored = qm__watchdog_ignored_property(x->patient->cib);
+
+    if (ignored != NULL)
+        cli_find(x, CLI_WARNING, "cluster",
+                 g_strdup_printf("Pacemaker ignores %s before 3.0.2, and uses "
+                                 "only stonith-watchdog-timeout",
+                                 ignored),
+                 g_strdup_printf("crm_attribute --type crm_config --name %s "
+                                 "--delete",
+                                 ignored));
+}
+
+static void
 check_two_nodes(cli_examination *x)
 {
     if (x->patient->corosync.two_node && x->patient->sbd.disks->len == 0)
@@ -212,7 +224,10 @@ cli_check_sbd(cli_examination *x)
     const cli_sbd *s = &x->patient->sbd;
     const char *self = cli_self_name(x->patient);
 
-    if (s->disks == NULL || !is_used(x->patient))
+    if (s->disks == NULL)
+        return;
+    check_property_name(x);
+    if (!is_used(x->patient))
         return;
     if (!s->runs) {
         cli_find(
@@ -226,9 +241,11 @@ cli_check_sbd(cli_examination *x)
     if (strcmp(s->watchdog, NOTHING) == 0)
         cli_find(
             x, CLI_ERROR, self,
-            g_strdup("SBD has no watchdog here: nothing resets this node "
+            g_strdup("SBD has no armed watchdog here: nothing resets this node "
                      "when it hangs"),
-            g_strdup_printf("set SBD_WATCHDOG_DEV=" DEFAULT " in %s, then "
+            g_strdup_printf("set SBD_WATCHDOG_DEV=" DEFAULT
+                            " and SBD_PACEMAKER=yes in %s, "
+                            "and remove -w, -W, -P and -Z from SBD_OPTS; then "
                             "restart the cluster here",
                             s->file != NULL ? s->file : "/etc/default/sbd"));
     else if (s->soft)

@@ -51,7 +51,7 @@ is_served(const char *const *request)
             return false;
     return geteuid() == 0 &&
            (qm__same(request[0], "select") ||
-            qm__same(request[0], "fence-history") ||
+            qm__same(request[0], "fencings") ||
             (qm__same(request[0], "query") && request[1] == NULL));
 }
 

@@ -33,9 +33,12 @@ load_part(const char *condition, int64_t deadline, qm_cib **ret, GError **error)
 {
     g_autofree char *xpath = g_strdup_printf(
         "/cib/configuration/crm_config | /cib/configuration/nodes | "
+        "/cib/configuration/fencing-topology | "
         "/cib/configuration/resources/*[(. | .//primitive)[%s]]",
         condition);
-    const char *request[] = {"select", xpath, "/cib/status/node_state", NULL};
+    const char *request[] = {
+        "select", xpath, "/cib/status/node_state | /cib/status/node_state/lrm",
+        NULL};
     g_autofree char *text = NULL;
 
     return qm__library_call(request, NULL, "read the cluster's configuration",

@@ -31,6 +31,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/daemon.h"
 #include "base/uuid-text.h"
 #include "change.h"
 #include "cluster-attributes.h"
@@ -175,14 +176,14 @@ qm__attribute_boots(int64_t deadline, GHashTable **ret_boots, GError **error)
     return qm__cluster_get_told(QM_ATTRIBUTE_BOOT, deadline, ret_boots, error);
 }
 
-static char *
-boot_value(const uint8_t *boot, int64_t time_us)
+char *
+qm__boot_value(const uint8_t *boot)
 {
     GString *text = g_string_new(NULL);
 
     for (int i = 0; i < QM_UUID_LEN; i++)
         g_string_append_printf(text, "%02x", boot[i]);
-    g_string_append_printf(text, "@%" PRId64, time_us);
+    g_string_append_printf(text, "@%" PRId64, g_get_real_time());
     return g_string_free(text, FALSE);
 }
 
@@ -211,15 +212,32 @@ qm__boot_value_parse(const char *value, uint8_t *ret_boot, int64_t *ret_time_us)
 
 bool
 qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
-                   uint8_t *ret_boot, int64_t *ret_time_us, GError **error)
+                   uint8_t *ret_boot, GError **error)
 {
     g_autofree char *value = NULL;
+    int64_t time_us;
 
     if (!qm__attribute_query(QM_ATTRIBUTE_BOOT, node, deadline, &value, error))
         return false;
     *ret_known =
-        value != NULL && qm__boot_value_parse(value, ret_boot, ret_time_us);
+        value != NULL && qm__boot_value_parse(value, ret_boot, &time_us);
     return true;
+}
+
+/* Only a reporter sees a node leave cleanly, which ends its sbd.  quickmigd's
+ * resource starts one the same way. */
+static void
+start_reporter(const qm_cib *cib, int64_t deadline)
+{
+    static const char *const argv[] = {QM_SBINDIR "/quickmigd", "--spread",
+                                       NULL};
+
+    QM_EACH (r, cib->primitives)
+        if (r->daemon)
+            return;
+    if (qm__sbd_runs() && !qm__reporter_runs())
+        (void) qm__tool_check(argv, NULL, "start the reporter", deadline,
+                              NULL); /* the other nodes have one, too */
 }
 
 /* Once a boot: every update costs a run of the scheduler.  The key comes first;
@@ -228,23 +246,29 @@ bool
 qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
 {
     const qm_node *self = qm__cluster_self(c);
-    g_autofree char *value = boot_value(self->boot, g_get_real_time());
+    g_autofree char *value = qm__boot_value(self->boot);
     const char *argv[] = {"attrd_updater", "--name", QM_ATTRIBUTE_BOOT,
                           "--update",      value,    NULL};
+    g_autoptr(qm_cib) cib = NULL;
     uint8_t boot[QM_UUID_LEN];
-    int64_t time_us;
     bool known;
 
-    if (!qm__attribute_boot(self->name, deadline, &known, boot, &time_us,
-                            error))
+    if (!qm__attribute_boot(self->name, deadline, &known, boot, error))
         return false;
     if (known && memcmp(boot, self->boot, sizeof boot) == 0) {
         (void) qm__node_key_refresh(self->name, false, deadline,
                                     NULL); /* the next probe or start does it */
         return true;
     }
-    return qm__node_key_refresh(self->name, true, deadline, error) &&
-           run_tool(argv, "publish this node's boot ID", deadline, NULL, error);
+    if (!qm__node_key_refresh(self->name, true, deadline, error) ||
+        !qm__cib_load_without_vms(deadline, &cib, error) ||
+        !qm__watchdog_publish(cib, self->name, deadline, error) ||
+        (qm__doubt_of(cib, self->name).flaw != QM_WATCHDOG_SOUND &&
+         !qm__doubt_publish(self->name, (qm_doubt){0}, deadline, error)) ||
+        !run_tool(argv, "publish this node's boot ID", deadline, NULL, error))
+        return false;
+    start_reporter(cib, deadline);
+    return true;
 }
 
 /* --- released --- */

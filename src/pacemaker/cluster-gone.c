@@ -2,37 +2,13 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * The interlock against double start: is the node that owns a VM surely gone?
- * Invariant: without proof the answer is no, and a proof is never older than
- * the record that it is held against.
+ * Invariant: without proof the answer is no.  A proof is about the boot that
+ * the record names, and is read after the record.  No clock is evidence.
  *
- * Proofs compare times of different clocks: a record's time is its owner's,
- * the end of a fencing is taken by the fencer of the node that asks.  Clocks
- * of a cluster are synchronized; QM_CLOCK_TOLERANCE is what they may be apart.
- *
- * - Owner is a member, in the boot in which it wrote the record: it lives,
- *   whatever the history says of it.
- * - Owner is a member: it may have been fenced, come back, and written the
- *   record since.  So the fencing must be later than the record by more than
- *   the clocks may be apart.  (What this leaves undecided, a record younger
- *   than QM_CLOCK_TOLERANCE when its owner died, is decided as soon as corosync
- * drops the owner.)
- * - Owner is no member: then it was not fenced and came back, except if it
- *   was lost once more.  The fencing may be earlier than the record by up to
- *   QM_CLOCK_TOLERANCE: within that time no node is fenced, boots, joins,
- * starts a VM and is lost again.
- * - Clocks that are wrong nevertheless: the record also says which fencing its
- *   owner knew of when it became that, by the fencers' clocks, not its own.  A
- *   fencing that it knew of is no proof, whenever it was.  One that it did not
- *   know of is a proof also where the record's time lies in the future, which
- *   shows that the owner's clock or this node's is wrong.  A known fencing
- *   that is dated in the future does not hide a real one after it.
- * - Pacemaker's history was cleaned: a fencing that this node has noted counts
- *   like one of the history, for records of the boot that it ended.
- * - Watchdog fencing is only a wait (sbd.c).  It counts once the reset is
- *   certain, and not for a member whose boot is unknown: sbd does not reset a
- *   node on which Pacemaker was stopped.
- * - Its boot: both times are the owner's own clock.  A boot published before
- *   the record was written is a leftover of an earlier boot: no proof.
+ * - Fenced: verdict.c.  A member in that boot lives, whatever the verdict is,
+ *   and sbd does not reset a member on which Pacemaker was stopped.
+ * - Rebooted: a member has published another boot.  A node publishes its boot
+ *   before its first start, and the attribute leaves with the node.
  * - Released: the owner's own word for exactly this generation; generations
  *   are not used twice.  It holds whether it is a member or has left.
  * - Proofs go by the name in the record, never by the node ID alone, which
@@ -43,9 +19,9 @@
 #include <string.h>
 #include "base/cause.h"
 #include "base/fail.h"
+#include "cluster-noted.h"
 #include "internal.h"
 #include "placement.h"
-#include "sbd.h"
 #include "base/timeouts.h"
 
 #define POLL_MIN  (50 * QM_MS)
@@ -53,120 +29,62 @@
 #define LAST_LOOK (2 * QM_S) /* time for one on a busy host; usual: 50 ms */
 
 static bool
-is_future(int64_t time_us, const qm_seen *seen)
+is_in_same_boot(const qm_record *record, const qm_seen *seen)
 {
-    return time_us > seen->now_us + QM_CLOCK_TOLERANCE;
-}
-
-static bool
-boot_differs(const qm_record *record, const qm_seen *seen)
-{
-    return memcmp(record->owner.boot, seen->boot, QM_UUID_LEN) != 0;
-}
-
-static bool
-is_known_and_misdated(const qm_record *record, const qm_seen *seen)
-{
-    return is_future(seen->fenced_us, seen) &&
-           seen->fenced_us <= record->fenced_us + QM_CLOCK_TOLERANCE;
-}
-
-/* The last one that may count for this record; 0: none. */
-static int64_t
-last_fencing(const qm_record *record, const qm_seen *seen)
-{
-    bool noted = seen->noted_us != 0 &&
-                 memcmp(record->owner.boot, seen->noted_boot, QM_UUID_LEN) == 0;
-    int64_t listed_us = is_known_and_misdated(record, seen)
-                            ? seen->fenced_past_us
-                            : seen->fenced_us;
-
-    return noted ? MAX(seen->noted_us, listed_us) : listed_us;
-}
-
-static bool
-was_fenced(const qm_record *record, const qm_seen *seen)
-{
-    int64_t fenced_us = last_fencing(record, seen);
-    /* Of the future: by a wrong clock, and of no use. */
-    bool knew = record->fenced_us != 0 && !is_future(record->fenced_us, seen);
-
-    if (fenced_us == 0 ||
-        (seen->member && seen->boot_known && !boot_differs(record, seen)) ||
-        (knew && fenced_us <= record->fenced_us + QM_CLOCK_TOLERANCE))
-        return false;
-    if (knew && !seen->member && is_future(record->time_us, seen))
-        return true;
-    if (seen->member)
-        return fenced_us - QM_CLOCK_TOLERANCE > record->time_us;
-    return fenced_us + QM_CLOCK_TOLERANCE > record->time_us;
-}
-
-static bool
-was_rebooted(const qm_record *record, const qm_seen *seen)
-{
-    static const uint8_t unknown[QM_UUID_LEN];
-
-    return seen->member && seen->boot_known &&
-           memcmp(record->owner.boot, unknown, QM_UUID_LEN) != 0 &&
-           boot_differs(record, seen) && seen->boot_time_us > record->time_us;
+    return seen->boot_known &&
+           memcmp(record->owner.boot, seen->boot, QM_UUID_LEN) == 0;
 }
 
 qm_gone
 qm__gone_decide(const qm_record *record, const qm_seen *seen)
 {
-    if (was_fenced(record, seen))
+    static const uint8_t unknown[QM_UUID_LEN];
+    bool same = is_in_same_boot(record, seen);
+
+    if (qm__verdict_delay(&seen->verdict, seen->now) == 0 && !same &&
+        !(seen->member && seen->verdict.by_wait))
         return QM_GONE_FENCED;
     if (seen->released != 0 && seen->released == record->generation)
         return QM_GONE_RELEASED;
-    if (was_rebooted(record, seen))
+    if (seen->boot_known && !same &&
+        memcmp(record->owner.boot, unknown, QM_UUID_LEN) != 0)
         return QM_GONE_REBOOTED;
     return QM_GONE_NO;
 }
 
-static void
-forget_fencing(qm_seen *seen)
-{
-    seen->fenced_us = seen->fenced_past_us = seen->noted_us = 0;
-}
-
-/* Cheap evidence first; attributes (processes) only when that is no proof. A
- * member's boot may refute it. */
+/* Cheap evidence first; the CIB and the fencer only when that is no proof. */
 static bool
 look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
-     const qm_watchdog *watchdog, int64_t deadline, qm_seen *seen,
-     GError **error)
+     qm_inquiry *q, int64_t deadline, qm_seen *seen, GError **error)
 {
-    const char *name = record->owner.name;
+    const qm_node_notes notes = qm__notes_load(q->node);
+    const qm_verdict *noted = qm__verdict_on(&notes, q->boot, NULL);
     g_autoptr(qm_cib) nodes = NULL;
-    qm_fencings history;
 
-    if (!qm__fencing_history(name, deadline, &history, error) ||
-        !qm__cluster_member_until(c, record->owner.id, deadline, &seen->member,
-                                  error))
+    if (noted != NULL)
+        seen->verdict = *noted;
+    if (!qm__cluster_member_until(c, record->owner.id, deadline, &seen->member,
+                                  error) ||
+        (seen->member &&
+         !qm__attribute_boot(q->node, deadline, &seen->boot_known, seen->boot,
+                             error)))
         return false;
-    seen->fenced_us = history.last_us;
-    seen->fenced_past_us = history.past_us;
-    seen->fencing = history.pending;
-    qm__noted_fencing(name, &seen->noted_us, seen->noted_boot);
-    if (!qm__watchdog_has_fired(watchdog, last_fencing(record, seen),
-                                seen->now_us)) {
-        seen->fencing = !qm__watchdog_is_broken(watchdog);
-        forget_fencing(seen);
+    seen->now = qm__now();
+    if (qm__gone_decide(record, seen) != QM_GONE_NO)
+        return true;
+    if (is_in_same_boot(record, seen)) {
+        if (!qm__cib_load_nodes(deadline, &nodes, error))
+            return false;
+        seen->released = qm__attribute_released(nodes, q->node, vm_uuid);
+        return true;
     }
-    if (!seen->member && qm__gone_decide(record, seen) != QM_GONE_NO)
-        return true;
-    if (!qm__cib_load_nodes(deadline, &nodes, error))
+    if (!qm__notes_inquire(q, deadline, error))
         return false;
-    seen->removed = qm__cib_node(nodes, name) == NULL;
-    seen->released = qm__attribute_released(nodes, name, vm_uuid);
-    if (!seen->member)
-        return true;
-    if (!qm__attribute_boot(name, deadline, &seen->boot_known, seen->boot,
-                            &seen->boot_time_us, error))
-        return false;
-    if (watchdog->relied_on && !seen->boot_known)
-        forget_fencing(seen);
+    seen->now = qm__now();
+    seen->verdict = q->verdict;
+    seen->fencing = q->pending || qm__verdict_delay(&q->verdict, seen->now) > 0;
+    seen->removed = q->removed;
+    seen->released = qm__attribute_released(q->cib, q->node, vm_uuid);
     return true;
 }
 
@@ -180,10 +98,9 @@ wall_clock(int64_t time_us)
 }
 
 static char *
-explain(const qm_record *record, const qm_seen *seen,
-        const qm_watchdog *watchdog, qm_gone gone)
+explain(const qm_record *record, const qm_seen *seen, qm_gone gone)
 {
-    g_autofree char *fenced = wall_clock(last_fencing(record, seen));
+    g_autofree char *fenced = wall_clock(seen->verdict.time_us);
     g_autofree char *since = wall_clock(record->time_us);
     const char *name = record->owner.name;
 
@@ -201,6 +118,12 @@ explain(const qm_record *record, const qm_seen *seen,
     }
     if (seen->fencing)
         return g_strdup_printf("fencing of %s is in progress", name);
+    if (seen->verdict.fate == QM_FATE_UNPROVEN && !seen->boot_known)
+        return g_strdup_printf(
+            "%s %s; Pacemaker only waited for its watchdog, but %s; power it "
+            "off and run stonith_admin --confirm %s",
+            name, qm__cause_text(QM_CAUSE_OWNER_ALIVE),
+            qm__watchdog_flaw_text(seen->verdict.flaw), name);
     if (seen->removed)
         return g_strdup_printf("%s was renamed or removed, but not fenced: if "
                                "its QEMU has ended, stonith_admin --confirm %s",
@@ -210,15 +133,6 @@ explain(const qm_record *record, const qm_seen *seen,
             "%s %s: it is in the cluster, and was neither fenced "
             "nor rebooted since %s",
             name, qm__cause_text(QM_CAUSE_OWNER_ALIVE), since);
-    if (qm__watchdog_is_broken(watchdog))
-        return g_strdup_printf(
-            "%s may still run: SBD is set up so that the "
-            "watchdog does not reset it; see quickmig doctor",
-            name);
-    if (watchdog->relied_on)
-        return g_strdup_printf("%s is lost, but was not fenced since %s: power "
-                               "it off, then stonith_admin --confirm %s",
-                               name, since, name);
     return g_strdup_printf("%s is lost, but was not fenced since %s: "
                            "stonith_admin --fence %s, or if it is powered off, "
                            "--confirm %s",
@@ -262,12 +176,13 @@ bool
 qm__cluster_own_fencing(qm_cluster *c, int64_t deadline, int64_t *ret_fenced_us,
                         GError **error)
 {
-    qm_fencings history;
+    g_autoptr(GHashTable) histories = NULL;
 
-    if (!qm__fencing_history(qm__cluster_self(c)->name, deadline, &history,
-                             error))
+    if (!qm__fencing_histories(deadline, &histories, error))
         return false;
-    *ret_fenced_us = history.last_us != 0 ? history.last_us : QM_FENCED_NEVER;
+    *ret_fenced_us =
+        MAX(qm__fencings_of(histories, qm__cluster_self(c)->name).last_us,
+            QM_FENCED_NEVER);
     return true;
 }
 
@@ -286,7 +201,10 @@ judge(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record, bool wait,
       int64_t deadline, bool *ret_gone, char **ret_why, GError **error)
 {
     int64_t lag_end = wait ? qm__deadline_in(qm__cluster_lag(c)) : 0;
-    qm_watchdog watchdog;
+    g_autofree char *boot = qm__boot_value(record->owner.boot);
+    g_auto(qm_inquiry) q = {.node = record->owner.name,
+                            .boot = boot,
+                            .known_us = record->fenced_us};
 
     if (!has_owner(record, error))
         return false;
@@ -294,20 +212,18 @@ judge(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record, bool wait,
         self_gone(c, record, ret_gone, ret_why);
         return true;
     }
-    if (!qm__watchdog_load(NULL, deadline, &watchdog, error))
-        return cannot_verify(record, error);
     for (int64_t pause = POLL_MIN;; pause = MIN(pause * 2, POLL_MAX)) {
-        qm_seen seen = {.now_us = g_get_real_time()};
+        qm_seen seen = {0};
         qm_gone gone;
 
-        if (!look(c, vm_uuid, record, &watchdog, deadline, &seen, error))
+        if (!look(c, vm_uuid, record, &q, deadline, &seen, error))
             return cannot_verify(record, error);
         gone = qm__gone_decide(record, &seen);
         if (gone != QM_GONE_NO || !wait ||
             (qm__passed(lag_end) && !seen.fencing) ||
             qm__remaining(deadline) < POLL_MAX + LAST_LOOK) {
             *ret_gone = gone != QM_GONE_NO;
-            *ret_why = explain(record, &seen, &watchdog, gone);
+            *ret_why = explain(record, &seen, gone);
             return true;
         }
         g_usleep((gulong) pause);

@@ -1,204 +1,329 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Fencings that this node has seen.  Pacemaker's own history goes with its
- * daemons, and with "stonith_admin --cleanup"; a VM whose owner was fenced
- * before must start all the same.
+ * Keeps the verdicts (verdict.c) in /var/lib/quickmig/nodes/NAME: they outlast
+ * Pacemaker's status, its history and its configuration.  The reporter judges a
+ * fencing when it happens; without one, the first start does.
  *
- * A note says which boot of a node has ended, and when.  The boot is the one
- * that the node had published last when it was fenced.  So a note proves
- * nothing about a record that the node wrote after it came back, and about an
- * older one no more than the history would.  What is heard of late, when the
- * node may be in its next boot already, is not noted.
- *
- * /var/lib/quickmig/nodes/NAME, a key file: [boot] the boot seen last,
- * [fenced] the boot that was ended last, and the time.
+ * Invariant: the cluster is read after the notes and under their lock, so a
+ * boot is never judged by a status from before it was noted.
  */
 #include "config.h"
 #include <errno.h>
 #include <string.h>
 #include "base/fail.h"
+#include "base/key-file.h"
+#include "base/log.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "fence-watch.h"
+#include "cluster-noted.h"
 #include "internal.h"
 
-#define BOOT   "boot"
-#define FENCED "fenced"
-#define ID     "id"
-#define TIME   "time_us"
+#define NOW    "last-boot"
+#define BEFORE "earlier-boot"
+#define PATIENCE                                                               \
+    (2 * QM_S) /* of an action, with another holder of the lock                \
+                */
+
+static const qm_key keys[] = {
+    QM_KEY("id", qm_verdict, boot),
+    QM_KEY("fate", qm_verdict, fate),
+    QM_KEY("fencings", qm_verdict, known.done),
+    QM_KEY("confirmations", qm_verdict, known.confirmed),
+    QM_KEY("last_us", qm_verdict, known.last_us),
+    QM_KEY("counted", qm_verdict, counted),
+    QM_KEY("notified", qm_verdict, notified),
+    QM_KEY("certain", qm_verdict, certain),
+    QM_KEY("witnessed", qm_verdict, witnessed),
+    QM_KEY("by_wait", qm_verdict, by_wait),
+    QM_KEY("flaw", qm_verdict, flaw),
+    QM_KEY("early_s", qm_verdict, early_s),
+    QM_KEY("judged_at", qm_verdict, judged_at),
+    QM_KEY("time_us", qm_verdict, time_us),
+    {0},
+};
+
+/* --- the files ----------------------------------------------------------- */
 
 static char *
-file_of(const char *node)
+notes_dir(void)
 {
-    g_autofree char *name = g_uri_escape_string(node, NULL, FALSE);
-
-    if (g_str_has_prefix(name, "."))
-        *name = '_';
-    return g_build_filename(qm__state_dir(), "nodes", name, NULL);
+    return g_build_filename(qm__state_dir(), "nodes", NULL);
 }
 
-/* Pacemaker ignores the case of node names; earlier releases kept it here. */
+/* Pacemaker ignores the case of node names. */
 static char *
 path_of(const char *node)
 {
-    g_autofree char *exact = file_of(node);
-    g_autofree char *lower = g_ascii_strdown(node, -1);
+    g_autofree char *dir = notes_dir(), *lower = g_ascii_strdown(node, -1);
+    g_autofree char *name = g_uri_escape_string(lower, NULL, FALSE);
 
-    return g_file_test(exact, G_FILE_TEST_EXISTS) ? g_steal_pointer(&exact)
-                                                  : file_of(lower);
+    if (*name == '.')
+        *name = '_';
+    return g_build_filename(dir, name, NULL);
 }
 
-static GKeyFile *
-load(const char *node)
+static void
+read_verdict(GKeyFile *file, const char *group, qm_verdict *v)
 {
+    (void) qm__keys_get(file, group, keys, v); /* none is required */
+    if (v->fate > QM_FATE_GONE)
+        *v = (qm_verdict){0};
+}
+
+qm_node_notes
+qm__notes_load(const char *node)
+{
+    g_autoptr(GKeyFile) file = g_key_file_new();
     g_autofree char *path = path_of(node);
-    GKeyFile *file = g_key_file_new();
+    qm_node_notes n = {0};
 
-    /* One that is damaged says nothing, and is written anew. */
-    (void) g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL);
-    return file;
-}
-
-static bool
-store(const char *node, GKeyFile *file, GError **error)
-{
-    g_autofree char *path = path_of(node);
-    g_autofree char *dir = g_path_get_dirname(path);
-    g_autoptr(GError) why = NULL;
-    g_autofree char *text = NULL;
-    gsize length;
-
-    text = g_key_file_to_data(file, &length, NULL);
-    if (g_mkdir_with_parents(dir, 0700) == 0 &&
-        g_file_set_contents_full(path, text, (gssize) length,
-                                 G_FILE_SET_CONTENTS_CONSISTENT |
-                                     G_FILE_SET_CONTENTS_DURABLE,
-                                 0600, &why))
-        return true;
-    return qm__fail(error, QM_ERROR_IO, "writing %s: %s", path,
-                    why != NULL ? why->message : g_strerror(errno));
-}
-
-/* @value: "BOOT@TIME", as the node publishes it; may be NULL. */
-static bool
-is_new_boot(GKeyFile *file, const char *value)
-{
-    g_autofree char *noted = g_key_file_get_string(file, BOOT, ID, NULL);
-    uint8_t boot[QM_UUID_LEN];
-    int64_t time_us;
-
-    return value != NULL && qm__boot_value_parse(value, boot, &time_us) &&
-           g_strcmp0(noted, value) != 0;
-}
-
-bool
-qm__cib_has_new_boot(const qm_cib *cib)
-{
-    QM_EACH (n, cib->states) {
-        g_autoptr(GKeyFile) file = load(n->name);
-
-        if (is_new_boot(file,
-                        qm__cib_transient(cib, n->name, QM_ATTRIBUTE_BOOT)))
-            return true;
+    /* A damaged file says nothing, and is written again. */
+    if (g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL)) {
+        read_verdict(file, NOW, &n.now);
+        read_verdict(file, BEFORE, &n.before);
     }
-    return false;
+    return n;
+}
+
+static char *
+text_of(const qm_node_notes *n)
+{
+    g_autoptr(GKeyFile) file = g_key_file_new();
+
+    qm__keys_put(file, NOW, keys, &n->now);
+    qm__keys_put(file, BEFORE, keys, &n->before);
+    return g_key_file_to_data(file, NULL, NULL);
 }
 
 static bool
-note_boot(const char *node, const char *value, GError **error)
+store(const char *node, const qm_node_notes *n, GError **error)
 {
-    g_autoptr(GKeyFile) file = load(node);
+    const qm_node_notes stored = qm__notes_load(node);
+    g_autofree char *path = path_of(node), *text = text_of(n),
+                    *before = text_of(&stored);
 
-    if (!is_new_boot(file, value))
-        return true;
-    g_key_file_set_string(file, BOOT, ID, value);
-    return store(node, file, error);
+    return strcmp(text, before) == 0 ||
+           g_file_set_contents_full(path, text, -1,
+                                    G_FILE_SET_CONTENTS_CONSISTENT |
+                                        G_FILE_SET_CONTENTS_DURABLE,
+                                    0600, error);
 }
 
-bool
-qm__cluster_note_boots(int64_t deadline, GError **error)
+static bool
+lock_notes(int64_t deadline, qm_lock **ret, GError **error)
 {
-    g_autoptr(GHashTable) boots = NULL;
-    GHashTableIter i;
-    gpointer node, value;
+    g_autofree char *dir = notes_dir();
+    g_autofree char *path = g_build_filename(dir, ".lock", NULL);
 
-    if (!qm__attribute_boots(deadline, &boots, error))
+    if (g_mkdir_with_parents(dir, 0700) != 0)
+        return qm__fail(error, QM_ERROR_IO, "creating %s: %s", dir,
+                        g_strerror(errno));
+    return qm__lock_take(path, "the verdicts on fencings", deadline, ret,
+                         error);
+}
+
+/* --- one step ------------------------------------------------------------ */
+
+/* @s has its history.  The rest comes from @cib. */
+static bool
+advance(qm_node_notes *n, const qm_cib *cib, const char *node, const char *boot,
+        qm_sighting *s, int64_t deadline, GError **error)
+{
+    qm_doubt doubt;
+
+    s->standing = qm__standing(cib, node);
+    s->doubt = qm__doubt_of(cib, node);
+    s->now = qm__now();
+    s->now_us = g_get_real_time();
+    if (s->standing != QM_STANDING_MEMBER &&
+        !qm__watchdog_of(cib, node, deadline, &s->watchdog, error))
         return false;
-    g_hash_table_iter_init(&i, boots);
-    while (g_hash_table_iter_next(&i, &node, &value))
-        if (!note_boot(node, value, error))
-            return false;
+    qm__verdict_advance(n, boot, s);
+    doubt = qm__verdict_doubt(n, s);
+    if (doubt.flaw != s->doubt.flaw) /* or the next look, on any node */
+        (void) qm__doubt_publish(node, doubt, deadline, NULL);
     return true;
 }
 
-char *
-qm__noted_boot(const char *node)
+/* Is the last entry the one that the owner knew of?  This only ever refuses. */
+static bool
+is_known(const qm_fencings *history, int64_t known_us)
 {
-    g_autoptr(GKeyFile) file = load(node);
-
-    return g_key_file_get_string(file, BOOT, ID, NULL);
+    return ABS(history->last_us - known_us) <= QM_CLOCK_TOLERANCE &&
+           history->last_us <= g_get_real_time();
 }
 
-char *
-qm__noted_fenced_boot(const char *node)
-{
-    g_autoptr(GKeyFile) file = load(node);
-
-    return g_key_file_get_string(file, FENCED, ID, NULL);
-}
-
+/* A full or read-only disk must not prevent a failover. */
 bool
-qm__noted_ends(const char *boot_value, int64_t fenced_us)
+qm__notes_inquire(qm_inquiry *q, int64_t deadline, GError **error)
 {
-    uint8_t boot[QM_UUID_LEN];
-    int64_t published_us;
+    g_autoptr(GHashTable) histories = NULL;
+    g_autoptr(qm_lock) lock = NULL;
+    const qm_verdict *verdict;
+    qm_sighting s = {0};
+    qm_node_notes n;
 
-    return qm__boot_value_parse(boot_value, boot, &published_us) &&
-           published_us + QM_CLOCK_TOLERANCE < fenced_us;
-}
-
-bool
-qm__same_boot(const char *one_value, const char *other_value)
-{
-    uint8_t one[QM_UUID_LEN], other[QM_UUID_LEN];
-    int64_t unused;
-
-    return qm__boot_value_parse(one_value, one, &unused) &&
-           qm__boot_value_parse(other_value, other, &unused) &&
-           memcmp(one, other, sizeof one) == 0;
-}
-
-bool
-qm__cluster_note_fencing(const char *node, int64_t deadline, GError **error)
-{
-    g_autoptr(GKeyFile) file = load(node);
-    g_autofree char *boot = g_key_file_get_string(file, BOOT, ID, NULL);
-    qm_fencings history = {0};
-    int64_t fenced_us;
-
-    if (boot == NULL)
-        return true; /* it never said which: a note would prove nothing */
-    /* The history has the exact time, if it has not been cleaned already. */
-    (void) qm__fencing_history(node, deadline, &history, NULL);
-    fenced_us = history.last_us != 0 ? history.last_us : g_get_real_time();
-    if (!qm__noted_ends(boot, fenced_us))
-        return true;
-    g_key_file_set_string(file, FENCED, ID, boot);
-    g_key_file_set_int64(file, FENCED, TIME, fenced_us);
-    return store(node, file, error);
+    (void) lock_notes(MIN(deadline, qm__deadline_in(PATIENCE)), &lock, NULL);
+    n = q->unstored.now.fate != QM_FATE_UNKNOWN ? q->unstored
+                                                : qm__notes_load(q->node);
+    g_clear_pointer(&q->cib, qm__cib_unref);
+    if (!qm__cib_load_without_vms(deadline, &q->cib, error) ||
+        !qm__fencing_histories(deadline, &histories, error))
+        return false;
+    s.history = qm__fencings_of(histories, q->node);
+    s.old_history = s.history.done > 0 && is_known(&s.history, q->known_us);
+    if (!advance(&n, q->cib, q->node, q->boot, &s, deadline, error))
+        return false;
+    if (n.now.fate < QM_FATE_UNPROVEN && s.standing != QM_STANDING_REMOVED &&
+        s.standing != QM_STANDING_SHUT_DOWN && s.standing != QM_STANDING_MEMBER)
+        q->unstored = (qm_node_notes){0}; /* nothing to keep */
+    else if (lock == NULL || !store(q->node, &n, NULL))
+        q->unstored = n;
+    verdict = qm__verdict_on(&n, q->boot, &s);
+    q->verdict = verdict != NULL ? *verdict : (qm_verdict){0};
+    q->pending = s.history.pending;
+    q->removed = s.standing == QM_STANDING_REMOVED;
+    return true;
 }
 
 void
-qm__noted_fencing(const char *node, int64_t *ret_fenced_us, uint8_t *ret_boot)
+qm__inquiry_clear(qm_inquiry *q)
 {
-    g_autoptr(GKeyFile) file = load(node);
-    g_autofree char *value = g_key_file_get_string(file, FENCED, ID, NULL);
-    int64_t time_us = g_key_file_get_int64(file, FENCED, TIME, NULL);
-    int64_t published_us;
+    g_clear_pointer(&q->cib, qm__cib_unref);
+}
 
-    *ret_fenced_us = 0;
-    if (value != NULL && time_us > 0 &&
-        qm__boot_value_parse(value, ret_boot, &published_us))
-        *ret_fenced_us = time_us;
+/* --- for the reporter ---------------------------------------------------- */
+
+typedef struct {
+    qm_watch *watch;
+    const qm_cib *cib;
+    GHashTable *histories, *boots;
+    int64_t deadline;
+} cluster_view;
+
+static void
+log_verdict(const char *node, const qm_verdict *v)
+{
+    if (v->fate == QM_FATE_GONE)
+        qm__notice("%s was fenced: recorded", node);
+    else
+        qm__warning("%s counts as fenced, but may still run: %s; power it off, "
+                    "then: stonith_admin --confirm %s",
+                    node, qm__watchdog_flaw_text(v->flaw), node);
+}
+
+static bool
+was_no_wait(const qm_watch *w)
+{
+    return w->confirmed ||
+           (w->took_us != 0 &&
+            (w->wait_s == 0 || w->took_us + QM_S < w->wait_s * QM_S));
+}
+
+static bool
+update_node(const cluster_view *c, const char *node, GError **error)
+{
+    qm_node_notes n = qm__notes_load(node);
+    qm_sighting s = {.boot = g_hash_table_lookup(c->boots, node),
+                     .history = qm__fencings_of(c->histories, node),
+                     .watching = true};
+    qm_fate was = n.now.fate;
+
+    if (s.boot != NULL && *s.boot == '\0')
+        s.boot = NULL;
+    if (c->watch->fenced != NULL &&
+        g_ascii_strcasecmp(c->watch->fenced, node) == 0) {
+        n.now.notified = true;
+        if (was_no_wait(c->watch))
+            n.now.certain = s.history.done + 1;
+    }
+    c->watch->pending |= s.history.pending;
+    if (!advance(&n, c->cib, node, NULL, &s, c->deadline, error) ||
+        !store(node, &n, error))
+        return false;
+    if (n.now.fate >= QM_FATE_UNPROVEN &&
+        (n.now.fate != was || n.now.time_us == s.now_us))
+        log_verdict(node, &n.now);
+    return true;
+}
+
+bool
+qm__notes_update(qm_watch *w, int64_t deadline, GError **error)
+{
+    g_autoptr(GHashTable) histories = NULL, boots = NULL;
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    qm_sbd sbd = qm__sbd_read();
+    cluster_view c;
+
+    if (!lock_notes(deadline, &lock, error) ||
+        !qm__cib_load_without_vms(deadline, &cib, error) ||
+        !qm__fencing_histories(deadline, &histories, error) ||
+        !qm__attribute_boots(deadline, &boots, error))
+        return false;
+    c = (cluster_view){w, cib, histories, boots, deadline};
+    w->pending = false;
+    w->wait_s = qm__shorter_wait(w->wait_s, qm__watchdog_wait(cib, NULL, &sbd));
+    QM_EACH (n, cib->nodes)
+        if (!n->remote && !update_node(&c, n->name, error))
+            return false;
+    return w->fenced == NULL || qm__cib_node(cib, w->fenced) != NULL ||
+           update_node(&c, w->fenced, error);
+}
+
+static bool
+is_current(const qm_cib *cib, const char *node)
+{
+    const char *boot = qm__cib_transient(cib, node, QM_ATTRIBUTE_BOOT);
+    const qm_verdict v = qm__notes_load(node).now;
+
+    switch (qm__standing(cib, node)) {
+    case QM_STANDING_MEMBER:
+        return v.fate == QM_FATE_UP &&
+               qm__doubt_of(cib, node).flaw == QM_WATCHDOG_SOUND &&
+               (boot == NULL || qm__same_boot(boot, v.boot));
+    case QM_STANDING_UNCLEAN:
+        return v.fate == QM_FATE_LOST || v.fate == QM_FATE_LEFT;
+    case QM_STANDING_SHUT_DOWN:
+        return v.fate == QM_FATE_LEFT;
+    case QM_STANDING_FENCED:
+        return v.fate >= QM_FATE_UNPROVEN && !v.notified;
+    default:
+        return v.fate != QM_FATE_UNWATCHED;
+    }
+}
+
+void
+qm__notes_refresh(const qm_cib *cib, int64_t deadline)
+{
+    g_autoptr(GError) why = NULL;
+    bool current = true;
+
+    QM_EACH (n, cib->nodes)
+        current = current && (n->remote || is_current(cib, n->name));
+    if (!current && !qm__notes_update(&(qm_watch){0}, deadline, &why))
+        qm__info("cannot record the nodes' states: %s", why->message);
+}
+
+void
+qm__notes_unwatch(int64_t deadline)
+{
+    g_autofree char *path = notes_dir();
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(GDir) dir = NULL;
+    const char *name;
+
+    (void) lock_notes(deadline, &lock, NULL); /* this only withdraws trust */
+    dir = g_dir_open(path, 0, NULL);
+    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+        g_autofree char *node = g_uri_unescape_string(name, NULL);
+        qm_node_notes n = qm__notes_load(node != NULL ? node : "");
+
+        if (n.now.fate != QM_FATE_UP)
+            continue;
+        n.now.fate = QM_FATE_UNWATCHED;
+        (void) store(node, &n,
+                     NULL); /* Pacemaker is gone: nothing else to do */
+    }
 }

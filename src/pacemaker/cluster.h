@@ -48,9 +48,9 @@ void qm__cluster_totem(const qm_cluster *c, uint32_t *ret_token_ms,
                        uint32_t *ret_consensus_ms);
 
 /*
- * Is the record's owner surely gone?  Gone: fenced by Pacemaker since the
- * record's time; or it has published "released generation g"; or it is a
- * member that has been booted since.  cluster-gone.c has the reasoning.
+ * Is the record's owner surely gone?  Gone: a fencing has ended the record's
+ * boot; or it has published "released generation g"; or it is a member in
+ * another boot.  cluster-gone.c has the reasoning.
  * @ret_why: one line for the log, caller frees; set for yes and no.
  */
 bool qm__cluster_owner_gone(qm_cluster *c, const uint8_t *vm_uuid,
@@ -68,28 +68,10 @@ bool qm__cluster_own_fencing(qm_cluster *c, int64_t deadline,
 
 #define QM_CLOCK_TOLERANCE (5 * QM_S) /* between nodes */
 
-/* Keeps in mind, durably, in which boot each node is, */
-bool qm__cluster_note_boots(int64_t deadline, GError **error);
-/* and that this one was fenced: known here when Pacemaker does not know it any
- * more. */
-bool
-qm__cluster_note_fencing(const char *node, int64_t deadline, GError **error);
-/* The last such fencing.  @ret_fenced_us: 0: none. */
-void
-qm__noted_fencing(const char *node, int64_t *ret_fenced_us, uint8_t *ret_boot);
-/* The boot of @node that was seen here last; NULL: none.  The caller frees. */
-char *qm__noted_boot(const char *node);
-/* The same for the boot that the last noted fencing has ended. */
-char *qm__noted_fenced_boot(const char *node);
-/* Pure: can a fencing that ended then have ended this boot, as its node has
- * published it, and not the one before? */
-bool qm__noted_ends(const char *boot_value, int64_t fenced_us);
-/* Pure.  A restart of Pacemaker publishes the same boot with another time. */
-bool qm__same_boot(const char *one_value, const char *other_value);
-
 #define QM_ATTRIBUTE_BOOT "quickmig-boot" /* BOOT@TIME */
 
-/* Tells the others this node's boot, once a boot.  Before the first start. */
+/* Publishes this node's boot and watchdog, once it has joined.  Before the
+ * first start. */
 bool qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error);
 /* This node has destroyed the VM and stopped its gates, for good as far as
  * @generation goes.  Known to all nodes when it returns. */

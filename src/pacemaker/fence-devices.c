@@ -13,35 +13,59 @@
 #include "sbd.h"
 
 bool
-qm__fencing_history(const char *name, int64_t deadline, qm_fencings *ret,
-                    GError **error)
+qm__fencing_histories(int64_t deadline, GHashTable **ret, GError **error)
 {
-    const char *request[] = {"fence-history", name, NULL};
+    static const char *const request[] = {"fencings", NULL};
+    g_autoptr(GHashTable) all =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     g_autofree char *out = NULL;
-    int64_t last_us, past_us;
-    int pending;
+    g_auto(GStrv) lines = NULL;
 
     if (!qm__library_call(request, NULL, "read the fencing history", deadline,
                           &out, error))
         return false;
-    if (sscanf(out, "%" SCNd64 " %d %" SCNd64, &last_us, &pending, &past_us) !=
-        3)
-        return qm__fail(error, QM_ERROR_CORRUPT,
-                        "cannot parse the fencing history of %s", name);
-    *ret = (qm_fencings){last_us, past_us, pending != 0};
+    lines = g_strsplit(out, "\n", -1);
+    for (char **line = lines; !qm__same(*line, "end"); line++) {
+        char kind, name[256];
+        int64_t end_us;
+        qm_fencings *f;
+        char *key;
+
+        if (*line == NULL ||
+            sscanf(*line, "%c %" SCNd64 " %255s", &kind, &end_us, name) != 3)
+            return qm__fail(error, QM_ERROR_CORRUPT,
+                            "cannot parse the fencing history");
+        key = g_ascii_strdown(name, -1);
+        f = g_new(qm_fencings, 1);
+        *f = qm__fencings_of(all, key);
+        f->pending |= kind == 'p';
+        f->done += kind != 'p';
+        f->confirmed += kind == 'c';
+        f->last_us = MAX(f->last_us, end_us);
+        (void) g_hash_table_replace(all, key, f);
+    }
+    *ret = g_steal_pointer(&all);
     return true;
 }
 
-/* @hosts: "n1 n2", or "n1:1;n2:2,3".  May be NULL. */
-static bool
-names_node(const char *hosts, const char *node)
+qm_fencings
+qm__fencings_of(GHashTable *histories, const char *node)
+{
+    g_autofree char *key = g_ascii_strdown(node, -1);
+    const qm_fencings *found = g_hash_table_lookup(histories, key);
+
+    return found != NULL ? *found : (qm_fencings){0};
+}
+
+bool
+qm__lists_name(const char *list, const char *name)
 {
     g_auto(GStrv) entries =
-        g_strsplit_set(hosts != NULL ? hosts : "", " \t,;", -1);
+        g_strsplit_set(list != NULL ? list : "", " \t,;", -1);
 
     for (char **entry = entries; *entry != NULL; entry++) {
         (*entry)[strcspn(*entry, ":=")] = '\0';
-        if (g_ascii_strcasecmp(*entry, node) == 0)
+        if (g_ascii_strcasecmp(*entry, name) == 0)
             return true;
     }
     return false;
@@ -54,7 +78,7 @@ qm__watchdog_covers(const qm_cib *cib, const char *node)
         const char *hosts = qm__attr(r->params, "pcmk_host_list");
 
         if (qm__rsc_is_a(r, "stonith", NULL, "fence_watchdog") &&
-            hosts != NULL && !names_node(hosts, node))
+            hosts != NULL && !qm__lists_name(hosts, node))
             return false;
     }
     return qm__watchdog_property(cib) != NULL;
@@ -76,8 +100,8 @@ lacks_running_device(const char *node, int64_t deadline)
         const qm_cib_rsc *device = qm__cib_primitive(cib, r->id);
 
         if (device != NULL && qm__same(r->role, "Started") &&
-            (names_node(qm__attr(device->params, "pcmk_host_list"), node) ||
-             names_node(qm__attr(device->params, "pcmk_host_map"), node)))
+            (qm__lists_name(qm__attr(device->params, "pcmk_host_list"), node) ||
+             qm__lists_name(qm__attr(device->params, "pcmk_host_map"), node)))
             return false;
     }
     return true;

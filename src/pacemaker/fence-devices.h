@@ -11,15 +11,21 @@
 #include <glib.h>
 #include "pacemaker/model/cib-model.h"
 
-/* Of one node.  Times are of the wall clock, in µs; 0: never. */
+#define QM_CONFIRMED_BY "a human" /* the fencer's delegate for --confirm */
+
+/* Of one node, in the local fencer's history. */
 typedef struct {
-    int64_t last_us; /* the end of its last fencing */
-    int64_t past_us; /* the same, without those that are dated in the future */
-    bool pending;    /* one is in progress */
+    unsigned done;      /* how many have succeeded */
+    unsigned confirmed; /* of these, by stonith_admin --confirm */
+    bool pending;       /* one is in progress */
+    int64_t last_us;    /* the latest date, by any fencer's clock; 0: none */
 } qm_fencings;
 
-bool qm__fencing_history(const char *name, int64_t deadline, qm_fencings *ret,
-                         GError **error);
+/* Of all nodes; unref it. */
+bool qm__fencing_histories(int64_t deadline, GHashTable **ret, GError **error);
+qm_fencings qm__fencings_of(GHashTable *histories, const char *node);
+/* @list: "n1 n2", or "n1:1;n2:2,3".  May be NULL.  Pure. */
+bool qm__lists_name(const char *list, const char *name);
 /* Does Pacemaker rely on @node's watchdog if no device fences it?  Pure. */
 bool qm__watchdog_covers(const qm_cib *cib, const char *node);
 /* Can no device fence @node?  False if the fencer cannot be queried. */

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Records fencings as they happen: Pacemaker's history may be cleared before
- * the fenced node's VMs are started (cluster-noted.c), and it ends with the
- * last node.
+ * Has each fencing judged when it happens (cluster-noted.c).  Only now is it
+ * known whether it may have been a wait for the watchdog: a wait needs the
+ * property while the fencing is in progress, and takes at least that long.
  *
- * Runs on its own thread, which waits for the fencer.  A missed event is in the
- * history or stays unknown; nothing else depends on it.  The fencer's source
- * has the higher priority, so a fencing is recorded before the boot ids are
- * read again, and applies to the previous boot.
+ * Runs on its own thread, which waits for the fencer.  The fencer's source has
+ * a higher priority than the tick, so a tick shows that nothing had begun.
  *
  * stonith_dispatch() would do without a main loop, but it spins for ever if the
  * fencer dies.
@@ -18,65 +16,36 @@
 #include <crm/stonith-ng.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "cluster.h"
+#include "cluster-noted.h"
 #include "fence-watch.h"
 
 #define FENCED     "st_notify_fence"      /* T_STONITH_NOTIFY_FENCE */
+#define CHANGED    "st_notify_history"    /* T_STONITH_NOTIFY_HISTORY */
 #define LOST       "st_notify_disconnect" /* T_STONITH_NOTIFY_DISCONNECT */
 #define AGAIN      (2 * QM_S)             /* while there is no fencer */
 #define CALL_LIMIT (5 * QM_S)
+#define POLL       (100 * QM_MS)
+#define STATUS_LAG (2 * QM_S) /* until the CIB shows a fencing */
 
-static GMainLoop *loop; /* the thread's */
+/* All of it belongs to the thread. */
+static GMainLoop *loop;
+static bool busy;       /* a fencing may be in progress */
+static int64_t idle_at; /* none was then; 0: not since it has connected */
+static unsigned
+    wait_s; /* the shortest one that was configured since; 0: none */
 
-static GHashTable *notified; /* node to the time of its last fencing */
-G_LOCK_DEFINE_STATIC(notified);
-
-static void
-remember(const char *node)
+static bool
+update(qm_watch *w, GError **error)
 {
-    int64_t now = g_get_real_time();
-
-    G_LOCK(notified);
-    g_hash_table_insert(notified, g_strdup(node), g_memdup2(&now, sizeof now));
-    G_UNLOCK(notified);
-}
-
-int64_t
-qm__fencing_take_notified(const char *node)
-{
-    const int64_t *found;
-    int64_t time_us;
-
-    G_LOCK(notified);
-    found = g_hash_table_lookup(notified, node);
-    time_us = found != NULL ? *found : 0;
-    g_hash_table_remove(notified, node);
-    G_UNLOCK(notified);
-    return time_us;
-}
-
-static void
-on_fenced(stonith_t *fencer, stonith_event_t *event)
-{
-    const char *node = event->target;
-    g_autoptr(GError) why = NULL;
-
-    if (event->result != pcmk_ok || node == NULL ||
-        (g_strcmp0(event->action, "off") != 0 &&
-         g_strcmp0(event->action, "reboot") != 0))
-        return;
-    remember(node);
-    if (qm__cluster_note_fencing(node, qm__deadline_in(CALL_LIMIT), &why))
-        qm__notice("%s was fenced: recorded", node);
-    else
-        qm__warning("%s was fenced, but that could not be recorded: %s", node,
-                    why->message);
-}
-
-static void
-on_lost(stonith_t *fencer, stonith_event_t *event)
-{
-    g_main_loop_quit(loop);
+    busy = true;
+    w->wait_s = wait_s;
+    if (!qm__notes_update(w, qm__deadline_in(CALL_LIMIT), error)) {
+        idle_at = 0;
+        return false;
+    }
+    busy = w->pending;
+    wait_s = w->wait_s;
+    return true;
 }
 
 static gboolean
@@ -84,31 +53,76 @@ look(gpointer unused)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!qm__cluster_note_boots(qm__deadline_in(CALL_LIMIT), &why))
-        qm__info("cannot record the nodes' boot IDs: %s", why->message);
+    if (!update(&(qm_watch){0}, &why))
+        qm__info("cannot record the nodes' states: %s", why->message);
     return G_SOURCE_REMOVE;
+}
+
+static gboolean
+tick(gpointer unused)
+{
+    if (!busy) {
+        idle_at = qm__now();
+        wait_s = 0;
+    }
+    return G_SOURCE_CONTINUE;
+}
+
+static void
+on_changed(stonith_t *fencer, stonith_event_t *event)
+{
+    (void) look(NULL);
+}
+
+static void
+on_fenced(stonith_t *fencer, stonith_event_t *event)
+{
+    int64_t until = qm__deadline_in(STATUS_LAG);
+    g_autoptr(GError) why = NULL;
+    qm_watch w = {.fenced = event->target,
+                  .confirmed = qm__same(event->executioner, QM_CONFIRMED_BY),
+                  .took_us = idle_at != 0 ? qm__now() - idle_at + 1 : 0};
+
+    if (event->result != pcmk_ok || w.fenced == NULL ||
+        (!qm__same(event->action, "off") && !qm__same(event->action, "reboot")))
+        return;
+    if (!update(&w, &why))
+        qm__warning("%s was fenced, but that could not be recorded: %s",
+                    w.fenced, why->message);
+    while (qm__notes_load(w.fenced).now.notified && qm__poll_again(POLL, until))
+        (void) look(NULL);
+}
+
+static void
+on_lost(stonith_t *fencer, stonith_event_t *event)
+{
+    qm__notes_unwatch(qm__deadline_in(QM_S));
+    g_main_loop_quit(loop);
 }
 
 static bool
 subscribe(stonith_t *fencer)
 {
-    return fencer->cmds->register_notification(fencer, LOST, on_lost) ==
-               pcmk_ok &&
-           fencer->cmds->register_notification(fencer, FENCED, on_fenced) ==
-               pcmk_ok;
+    const stonith_api_operations_t *api = fencer->cmds;
+
+    idle_at = 0;
+    return api->register_notification(fencer, LOST, on_lost) == pcmk_ok &&
+           api->register_notification(fencer, CHANGED, on_changed) == pcmk_ok &&
+           api->register_notification(fencer, FENCED, on_fenced) == pcmk_ok;
 }
 
 static gpointer
 watch(gpointer unused)
 {
     loop = g_main_loop_new(NULL, FALSE);
+    (void) g_timeout_add_seconds_full(G_PRIORITY_LOW, 1, tick, NULL, NULL);
     for (;;) {
         stonith_t *fencer = stonith_api_new();
 
         if (fencer != NULL &&
             fencer->cmds->connect(fencer, "quickmigd", NULL) == pcmk_ok) {
             if (subscribe(fencer)) {
-                qm__fencing_look();
+                (void) look(NULL);
                 g_main_loop_run(loop);
             }
             (void) fencer->cmds->disconnect(fencer); /* freed next */
@@ -122,7 +136,6 @@ watch(gpointer unused)
 void
 qm__fencing_watch(void)
 {
-    notified = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     g_autoptr(GError) why = NULL;
     GThread *thread = g_thread_try_new("qm-fencing", watch, NULL, &why);
 

@@ -12,32 +12,27 @@
 #include "pacemaker/model/status-model.h"
 #include "base/xml-walk.h"
 #include "cib-news.h"
-#include "fence-devices.h"
+#include "verdict.h"
 
 #define QM_EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH, of Pacemaker's tools */
 
 /* What can be seen of the node that owns a VM. */
 typedef struct {
-    bool member;            /* of corosync's present membership */
-    bool removed;           /* the CIB has no node of its name */
-    int64_t now_us;         /* wall clock of the node that asks */
-    int64_t fenced_us;      /* end of its last successful off or reboot, wall
-                               clock µs; 0: none known */
-    int64_t fenced_past_us; /* the same, of those not dated in the future */
-    bool fencing;           /* its fencing is under way */
-    int64_t noted_us; /* end of a fencing that this node has noted, 0: none, */
-    uint8_t noted_boot[QM_UUID_LEN]; /* and the boot that it ended */
-    uint64_t released; /* generation it says it let go of; 0: none */
-    bool boot_known;   /* it published its boot: */
+    bool member;        /* of corosync's present membership */
+    bool removed;       /* the CIB has no node of its name */
+    bool fencing;       /* its fencing is in progress */
+    qm_verdict verdict; /* on the record's boot */
+    int64_t now;        /* monotonic µs */
+    uint64_t released;  /* generation it says it let go of; 0: none */
+    bool boot_known;    /* it is a member, and has published its boot: */
     uint8_t boot[QM_UUID_LEN];
-    int64_t boot_time_us; /* that node's wall clock when it published it */
 } qm_seen;
 
 typedef enum {
     QM_GONE_NO,       /* not surely */
-    QM_GONE_FENCED,   /* after the record's time */
+    QM_GONE_FENCED,   /* in the record's boot */
     QM_GONE_RELEASED, /* it said so itself, for this generation */
-    QM_GONE_REBOOTED  /* it is there, but since a later boot */
+    QM_GONE_REBOOTED  /* it is there, but in another boot */
 } qm_gone;
 
 /* The interlock against double start, pure. */
@@ -70,9 +65,10 @@ qm__attribute_boots(int64_t deadline, GHashTable **ret_boots, GError **error);
 /* Pure: attrd_updater's XML, host to value.  CORRUPT. */
 bool
 qm__attribute_hosts(const char *xml, GHashTable **ret_hosts, GError **error);
-bool
-qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
-                   uint8_t *ret_boot, int64_t *ret_time_us, GError **error);
+bool qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
+                        uint8_t *ret_boot, GError **error);
+/* @boot as that attribute's value.  The caller frees. */
+char *qm__boot_value(const uint8_t *boot);
 /* The generation that @node has released; 0: none.  @nodes: that section of the
  * CIB. */
 uint64_t qm__attribute_released(const qm_cib *nodes, const char *node,

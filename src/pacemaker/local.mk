@@ -30,6 +30,7 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster-gone.c \
 	src/pacemaker/cluster-identity.c \
 	src/pacemaker/cluster-noted.c \
+	src/pacemaker/cluster-noted.h \
 	src/pacemaker/cluster.c \
 	src/pacemaker/cluster.h \
 	src/pacemaker/corosync-state.c \
@@ -99,6 +100,7 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/read-cache.h \
 	src/pacemaker/rest.c \
 	src/pacemaker/rest.h \
+	src/pacemaker/sbd-local.c \
 	src/pacemaker/sbd.c \
 	src/pacemaker/sbd.h \
 	src/pacemaker/settle.c \
@@ -123,6 +125,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/stop-all.c \
 	src/pacemaker/stop-all.h \
 	src/pacemaker/tool.c \
+	src/pacemaker/verdict.c \
+	src/pacemaker/verdict.h \
 	$(NULL)
 
 # Makes the calls of Pacemaker's libraries, and links nothing else.

@@ -84,17 +84,3 @@ qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
     return qm__node_set_attribute(
         node, ATTRIBUTE, *value != '\0' ? value : NULL, deadline, error);
 }
-
-bool
-qm__nfs_fenced_at(const qm_nfs_client *client, int64_t deadline,
-                  int64_t *ret_us, GError **error)
-{
-    qm_fencings history = {0};
-
-    if (client->down &&
-        !qm__fencing_history(client->node, deadline, &history, error))
-        return false;
-    /* An end in the future would always seem recent. */
-    *ret_us = history.pending ? 0 : history.past_us;
-    return true;
-}

@@ -26,9 +26,5 @@ bool qm__nfs_ending_enabled(const qm_cib *cib);
 bool qm__nfs_is_published(const qm_cib *cib, const char *node, GStrv owners);
 bool qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
                      GError **error);
-/* When @client was last fenced, wall clock µs.  0: it is not down, it never was
- * fenced, or a fencing is in progress. */
-bool qm__nfs_fenced_at(const qm_nfs_client *client, int64_t deadline,
-                       int64_t *ret_us, GError **error);
 
 #endif

@@ -4,107 +4,83 @@
  * Pacemaker reports a fencing by watchdog after a wait, without any answer from
  * the node.  It accepts a wait as short as the watchdog's timeout, although sbd
  * feeds the watchdog for some seconds after the node has lost quorum.
- * Invariant: such a fencing counts only once the node must have been reset.
+ * Invariant: what a wait proves about a node follows from what that node has
+ * published about itself.  Both attributes are permanent, to outlive it:
  *
- * All nodes are assumed to have this node's SBD settings.
+ *   quickmig-watchdog  "FLAW NEED WAIT", by the node: see qm_watchdog
+ *   quickmig-unproven  "FLAW CONFIRMED", by the others: see qm_doubt
  */
 #include "config.h"
+#include <stdio.h>
 #include <string.h>
+#include "change.h"
 #include "cib.h"
+#include "fence-devices.h"
 #include "sbd.h"
 
-#define PID_FILE  "/run/sbd.pid"
-#define TIMEOUT_S 5 /* sbd's default */
-#define NOTICE_S  5 /* until sbd finds Pacemaker's last good report outdated */
+#define ATTRIBUTE_WATCHDOG "quickmig-watchdog"
+#define ATTRIBUTE_DOUBT    "quickmig-unproven"
+#define OLD_PROPERTY       "stonith-watchdog-timeout"
+#define NEW_PROPERTY       "fencing-watchdog-timeout"
+#define RENAMED_IN         "3.0.2"
+#define NOTICE_S           5 /* until sbd finds Pacemaker's last good report outdated */
 
-/* --- this node ----------------------------------------------------------- */
+static const struct {
+    const char *name, *text;
+} flaws[] = {
+    [QM_WATCHDOG_SOUND] = {"armed", "its watchdog was armed"},
+    [QM_WATCHDOG_HAS_DISK] = {"disk", "its sbd has a disk"},
+    [QM_WATCHDOG_SLOW_QUORUM] = {"slow-quorum",
+                                 "its quorum device is too slow for sbd"},
+    [QM_WATCHDOG_UNARMED] = {"unarmed", "its watchdog was not armed"},
+    [QM_WATCHDOG_ABSENT] = {"no-sbd", "it ran no sbd"},
+    [QM_WATCHDOG_STOPPED] = {"stopped", "its sbd was stopped with Pacemaker"},
+    [QM_WATCHDOG_UNWATCHED] = {"unwatched", "this node did not see it fail"},
+};
 
-bool
-qm__sbd_runs(void)
+const char *
+qm__watchdog_flaw_text(qm_watchdog_flaw flaw)
 {
-    g_autofree char *text = NULL, *proc = NULL;
+    return flaws[flaw < G_N_ELEMENTS(flaws) ? flaw : QM_WATCHDOG_UNARMED].text;
+}
 
-    if (!g_file_get_contents(PID_FILE, &text, NULL, NULL))
-        return false;
-    proc = g_strdup_printf("/proc/%" G_GUINT64_FORMAT,
-                           g_ascii_strtoull(g_strstrip(text), NULL, 10));
-    return g_file_test(proc, G_FILE_TEST_EXISTS);
+/* A later release's flaw is a flaw, too. */
+static qm_watchdog_flaw
+flaw_named(const char *name)
+{
+    for (unsigned i = 0; i < G_N_ELEMENTS(flaws); i++)
+        if (strcmp(flaws[i].name, name) == 0)
+            return i;
+    return QM_WATCHDOG_UNARMED;
+}
+
+/* --- Pacemaker's settings ------------------------------------------------ */
+
+static bool
+is_set(const qm_cib *cib, const char *property)
+{
+    const char *value = qm__cib_property(cib, property);
+
+    return value != NULL && qm__cib_time(value) != 0;
 }
 
 const char *
-qm__sbd_file(void)
+qm__watchdog_ignored_property(const qm_cib *cib)
 {
-    static const char *const files[] = {"/etc/default/sbd",
-                                        "/etc/sysconfig/sbd"};
+    const char *version = qm__cib_property(cib, "dc-version");
 
-    for (size_t i = 0; i < G_N_ELEMENTS(files); i++)
-        if (g_file_test(files[i], G_FILE_TEST_EXISTS))
-            return files[i];
-    return NULL;
+    return is_set(cib, NEW_PROPERTY) && version != NULL &&
+                   strverscmp(version, RENAMED_IN) < 0
+               ? NEW_PROPERTY
+               : NULL;
 }
 
-char *
-qm__sbd_setting(const char *name)
-{
-    const char *file = qm__sbd_file();
-    g_autofree char *start = g_strconcat(name, "=", NULL);
-    g_autofree char *text = NULL, *found = NULL;
-    g_auto(GStrv) lines = NULL;
-
-    if (file == NULL || !g_file_get_contents(file, &text, NULL, NULL))
-        return NULL;
-    lines = g_strsplit(text, "\n", -1);
-    for (char **line = lines; *line != NULL; line++) {
-        char *value;
-
-        if (!g_str_has_prefix(g_strstrip(*line), start))
-            continue;
-        value = g_shell_unquote(*line + strlen(start), NULL);
-        if (value == NULL)
-            continue;
-        g_free(found); /* the last one counts */
-        found = value;
-    }
-    return found != NULL && *found != '\0' ? g_steal_pointer(&found) : NULL;
-}
-
-bool
-qm__sbd_is_diskless(void)
-{
-    g_autofree char *disks = qm__sbd_setting("SBD_DEVICE");
-
-    return disks == NULL && qm__sbd_runs();
-}
-
-/* --- the cluster --------------------------------------------------------- */
-
-/* Pacemaker 3.0.2 renamed it, and prefers the new name. */
 const char *
 qm__watchdog_property(const qm_cib *cib)
 {
-    static const char *const names[] = {"fencing-watchdog-timeout",
-                                        "stonith-watchdog-timeout"};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        const char *value = qm__cib_property(cib, names[i]);
-
-        if (value != NULL && qm__cib_time(value) != 0)
-            return names[i];
-    }
-    return NULL;
-}
-
-static bool
-is_relied_on(const qm_cib *cib)
-{
-    bool others = false;
-
-    QM_EACH (r, cib->primitives) {
-        if (qm__rsc_is_a(r, "stonith", NULL, "fence_watchdog"))
-            return true;
-        others |= r->fence;
-    }
-    return !others;
+    if (is_set(cib, NEW_PROPERTY) && qm__watchdog_ignored_property(cib) == NULL)
+        return NEW_PROPERTY;
+    return is_set(cib, OLD_PROPERTY) ? OLD_PROPERTY : NULL;
 }
 
 /* Pacemaker starts resources as soon as sbd runs, even if it cannot fence. */
@@ -118,83 +94,206 @@ qm__watchdog_is_unused(const qm_cib *cib)
            qm__watchdog_property(cib) == NULL;
 }
 
-/* @otherwise is also for a negative time, which means "automatic". */
-static unsigned
-seconds_of(const char *text, unsigned otherwise)
+/* Without levels, Pacemaker waits beside or after any device.  Levels that are
+ * given by a pattern or an attribute may not be this node's. */
+static bool
+levels_exclude_wait(const qm_cib *cib, const char *node)
 {
-    int64_t ms = text != NULL ? qm__cib_time(text) : -1;
+    bool has_levels = false;
 
-    return ms > 0 ? (unsigned) MIN(ms / 1000, G_MAXINT16) : otherwise;
+    QM_EACH (level, cib->levels) {
+        bool named = level->target != NULL &&
+                     g_ascii_strcasecmp(level->target, node) == 0;
+
+        if ((named || level->target == NULL) &&
+            qm__lists_name(level->devices, "watchdog"))
+            return false;
+        has_levels |= named;
+    }
+    return has_levels;
 }
 
+static bool
+may_wait(const qm_cib *cib, const char *node)
+{
+    return qm__watchdog_covers(cib, node) && !levels_exclude_wait(cib, node);
+}
+
+unsigned
+qm__shorter_wait(unsigned one_s, unsigned other_s)
+{
+    return one_s == 0 || (other_s != 0 && other_s < one_s) ? other_s : one_s;
+}
+
+/* A negative time means "automatic". */
+static unsigned
+wait_by(const qm_cib *cib, const char *property, const qm_sbd *sbd)
+{
+    int64_t ms;
+
+    if (!is_set(cib, property))
+        return 0;
+    ms = qm__cib_time(qm__cib_property(cib, property));
+    return ms > 0 ? (unsigned) CLAMP(ms / 1000, 1, G_MAXINT16)
+                  : 2 * sbd->variable_s;
+}
+
+/* While Pacemaker is upgraded, each name is used by some fencer. */
+unsigned
+qm__watchdog_wait(const qm_cib *cib, const char *node, const qm_sbd *sbd)
+{
+    bool waits = node != NULL && may_wait(cib, node);
+
+    QM_EACH (n, cib->nodes)
+        waits |= node == NULL && may_wait(cib, n->name);
+    return waits ? qm__shorter_wait(wait_by(cib, OLD_PROPERTY, sbd),
+                                    wait_by(cib, NEW_PROPERTY, sbd))
+                 : 0;
+}
+
+/* --- a node's watchdog --------------------------------------------------- */
+
 qm_watchdog
-qm__watchdog_evaluate(const qm_cib *cib, const char *timeout, const char *disks,
+qm__watchdog_evaluate(const qm_cib *cib, const char *node, const qm_sbd *sbd,
                       const qm_corosync *c)
 {
-    const char *property = qm__watchdog_property(cib);
     unsigned sync_s = c->sync_ms / 1000;
-    qm_watchdog w = {0};
+    qm_watchdog w = {.wait_s = qm__watchdog_wait(cib, node, sbd),
+                     .flaw = QM_WATCHDOG_ABSENT};
 
-    if (property == NULL)
+    if (!sbd->runs)
         return w;
-    w.timeout_s = seconds_of(timeout, TIMEOUT_S);
-    w.wait_s = seconds_of(qm__cib_property(cib, property), 2 * w.timeout_s);
+    w.timeout_s = sbd->timeout_s;
     w.need_s = w.timeout_s + MAX(w.timeout_s, NOTICE_S + sync_s);
-    w.relied_on = is_relied_on(cib);
-    if (disks != NULL)
-        w.flaw = QM_WATCHDOG_HAS_DISK;
-    else if (sync_s > w.timeout_s)
-        w.flaw = QM_WATCHDOG_SLOW_QUORUM;
+    w.flaw = sbd->has_disk          ? QM_WATCHDOG_HAS_DISK
+             : !sbd->armed          ? QM_WATCHDOG_UNARMED
+             : sync_s > w.timeout_s ? QM_WATCHDOG_SLOW_QUORUM
+                                    : QM_WATCHDOG_SOUND;
     return w;
+}
+
+static bool
+evaluate_here(const qm_cib *cib, const char *node, const qm_sbd *sbd,
+              int64_t deadline, qm_watchdog *ret, GError **error)
+{
+    qm_corosync corosync = {0};
+
+    if (sbd->runs && !qm__corosync_read(deadline, &corosync, error))
+        return false;
+    *ret = qm__watchdog_evaluate(cib, node, sbd, &corosync);
+    return true;
 }
 
 bool
 qm__watchdog_load(const qm_cib *cib, int64_t deadline, qm_watchdog *ret,
                   GError **error)
 {
-    g_autofree char *timeout = NULL, *disks = NULL;
     g_autoptr(qm_cib) loaded = NULL;
-    qm_corosync corosync;
+    qm_sbd sbd;
 
     if (!qm__sbd_runs() ||
         (cib != NULL && qm__watchdog_property(cib) == NULL)) {
         *ret = (qm_watchdog){0};
         return true;
     }
-    if ((cib == NULL && !qm__cib_load_without_vms(deadline, &loaded, error)) ||
-        !qm__corosync_read(deadline, &corosync, error))
+    sbd = qm__sbd_read();
+    return (cib != NULL ||
+            qm__cib_load_without_vms(deadline, &loaded, error)) &&
+           evaluate_here(cib != NULL ? cib : loaded, NULL, &sbd, deadline, ret,
+                         error);
+}
+
+bool
+qm__watchdog_published(const qm_cib *cib, const char *node, qm_watchdog *ret)
+{
+    const char *value = qm__cib_permanent(cib, node, ATTRIBUTE_WATCHDOG);
+    qm_watchdog w = {0};
+    char name[32];
+
+    if (value == NULL)
         return false;
-    timeout = qm__sbd_setting("SBD_WATCHDOG_TIMEOUT");
-    disks = qm__sbd_setting("SBD_DEVICE");
-    *ret = qm__watchdog_evaluate(cib != NULL ? cib : loaded, timeout, disks,
-                                 &corosync);
+    w.flaw = sscanf(value, "%31s %5u %5u", name, &w.need_s, &w.wait_s) == 3
+                 ? flaw_named(name)
+                 : QM_WATCHDOG_UNARMED;
+    *ret = w;
     return true;
 }
 
-/* The history does not name the device.  Where the watchdog is only Pacemaker's
- * last resort, its flaw must not block the failovers of the real devices. */
+bool
+qm__watchdog_publish(const qm_cib *cib, const char *self, int64_t deadline,
+                     GError **error)
+{
+    qm_sbd sbd = qm__sbd_read();
+    g_autofree char *value = NULL;
+    qm_watchdog w, was;
+
+    if (!evaluate_here(cib, self, &sbd, deadline, &w, error))
+        return false;
+    /* sbd still runs with the former settings. */
+    if (sbd.edited && qm__watchdog_published(cib, self, &was)) {
+        w.need_s = MAX(w.need_s, was.need_s);
+        if (w.flaw == QM_WATCHDOG_SOUND && was.flaw == QM_WATCHDOG_UNARMED)
+            w.flaw = was.flaw;
+    }
+    value = g_strdup_printf("%s %u %u", flaws[w.flaw].name, w.need_s, w.wait_s);
+    return qm__same(qm__cib_permanent(cib, self, ATTRIBUTE_WATCHDOG), value) ||
+           qm__node_set_attribute(self, ATTRIBUTE_WATCHDOG, value, deadline,
+                                  error);
+}
+
+/* A node with 0.5.0 is assumed to have this node's settings. */
+bool
+qm__watchdog_of(const qm_cib *cib, const char *node, int64_t deadline,
+                qm_watchdog *ret, GError **error)
+{
+    qm_sbd sbd = qm__sbd_read();
+
+    if (!qm__watchdog_published(cib, node, ret))
+        return evaluate_here(cib, node, &sbd, deadline, ret, error);
+    ret->wait_s =
+        qm__shorter_wait(ret->wait_s, qm__watchdog_wait(cib, node, &sbd));
+    return true;
+}
+
+qm_doubt
+qm__doubt_of(const qm_cib *cib, const char *node)
+{
+    const char *value = qm__cib_permanent(cib, node, ATTRIBUTE_DOUBT);
+    qm_doubt doubt = {0};
+    char name[32];
+
+    if (value != NULL)
+        doubt.flaw = sscanf(value, "%31s %5u", name, &doubt.confirmed) == 2
+                         ? flaw_named(name)
+                         : QM_WATCHDOG_UNARMED;
+    return doubt;
+}
+
+bool
+qm__doubt_publish(const char *node, qm_doubt doubt, int64_t deadline,
+                  GError **error)
+{
+    g_autofree char *value =
+        doubt.flaw != QM_WATCHDOG_SOUND
+            ? g_strdup_printf("%s %u", flaws[doubt.flaw].name, doubt.confirmed)
+            : NULL;
+
+    return qm__node_set_attribute(node, ATTRIBUTE_DOUBT, value, deadline,
+                                  error);
+}
+
 bool
 qm__watchdog_is_broken(const qm_watchdog *w)
 {
-    return w->relied_on && w->flaw != QM_WATCHDOG_SOUND;
+    return w->wait_s > 0 && w->flaw != QM_WATCHDOG_SOUND;
 }
 
 const char *
 qm__watchdog_obstacle(const qm_cib *cib, const qm_watchdog *w)
 {
     if (cib != NULL && qm__watchdog_is_unused(cib))
-        return "there is no fence device, and stonith-watchdog-timeout is not "
-               "set";
+        return "there is no fence device, and " OLD_PROPERTY " is not set";
     return qm__watchdog_is_broken(w)
                ? "the watchdog would not reset a failed node"
                : NULL;
-}
-
-bool
-qm__watchdog_has_fired(const qm_watchdog *w, int64_t fenced_us, int64_t now_us)
-{
-    if (w->flaw != QM_WATCHDOG_SOUND)
-        return !w->relied_on;
-    return w->wait_s >= w->need_s ||
-           now_us - fenced_us >= (w->need_s - w->wait_s) * QM_S;
 }

@@ -19,10 +19,10 @@
 static bool
 only_reads(const char *const *argv)
 {
-    static const char *const words[] = {"query",         "select",
-                                        "--query",       "crm_mon",
-                                        "crm_simulate",  "corosync-quorumtool",
-                                        "fence-history", "fence-devices"};
+    static const char *const words[] = {"query",        "select",
+                                        "--query",      "crm_mon",
+                                        "crm_simulate", "corosync-quorumtool",
+                                        "fencings",     "fence-devices"};
 
     for (size_t i = 0; i < G_N_ELEMENTS(words); i++)
         if (words[i][0] == '-'

@@ -317,7 +317,8 @@ class TinyLab(adminlab.AdminLab):
         self.delete("//constraints/*",
                     "//resources/primitive[@class='ocf']",
                     "//nodes/node/instance_attributes/"
-                    "nvpair[@name!='quickmig-node-key']",
+                    "nvpair[@name!='quickmig-node-key']"
+                    "[@name!='quickmig-watchdog']",
                     "//nodes//nvpair[starts-with(@name, 'slots')]",
                     "//*[starts-with(@id, 'round-') and nvpair]")
         for node in self.nodes:

@@ -19,7 +19,7 @@ knows_boot() { # NODE OF
 }
 
 has_noted() { # NODE OF
-    on "$1" grep -qs '^\[fenced\]' "$NOTES/$2"
+    on "$1" grep -qsx witnessed=true "$NOTES/$2"
 }
 
 # says NODE PATTERN: below "vm1 is down:"

@@ -87,7 +87,8 @@ fencings_of_n3_are() { # COUNT
 fencing_in_the_future() {
     say "a fencing is reported after one that is dated in the future"
     [[ $(vm_node web) != n3 ]] || ends n1 0 quickmig move web n2
-    printf '[fenced]\nid=%032d@1\ntime_us=%s000000\n' 1 $(($(date +%s) + 7200)) |
+    printf '[earlier-boot]\nid=%032d@1\nfate=6\nwitnessed=true\ntime_us=%s000000\n' \
+        1 $(($(date +%s) + 7200)) |
         on n1 tee /var/lib/quickmig/nodes/n3
     lab pacemaker n3 stop
     lab_wait_until 60 fencings_of_n3_are 1 || die "the first one is not reported"

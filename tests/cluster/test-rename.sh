@@ -141,6 +141,24 @@ new_name_and_boot() {
     vm_other_boot vm1
 }
 
+# As doc/guides/cluster-setup.md has it.
+drained() {
+    local node
+    say "--- drained, and renamed while the others keep running"
+    move_to_n3
+    on n1 quickmig drain "$NAME" --yes
+    lab pacemaker n3 stop
+    on n1 crm_node --remove "$NAME" --force
+    rename drained
+    for node in n1 n2; do on $node cp "$QM_LAB_DIR/corosync.conf" /etc/corosync/; done
+    on n1 corosync-cfgtool -R
+    start_cluster n3
+    resume_cluster
+    vm_same_boot vm1
+    move_to_n3
+    fails_over
+}
+
 start_is_refused() {
     [[ $(on n1 quickmig status vm1 2>&1) == *"stonith_admin --confirm $NAME"* ]]
 }
@@ -168,9 +186,5 @@ id_reused() {
 cluster_up 3
 vm_create vm1 lun
 vm_start vm1
-new_name
-new_id
-new_case
-new_name_and_boot
-id_reused
+for step in ${STEPS:-new_name new_id new_case new_name_and_boot drained id_reused}; do $step; done
 say "PASS"

@@ -16,6 +16,7 @@
  *   configure XML / remove ELEMENT ID
  *   attribute NODE NAME VALUE         "-" deletes it
  *   can-fence NODE
+ *   end-leases                        on an NFS server that refuses connections
  *   threads                           reads the CIB in eight threads at once
  *
  * "-" as BOOT: unknown.  QM_TOOL_SECONDS: deadline, 10 without.
@@ -27,6 +28,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "engine/access/file/nfs-takeover.h"
+#include "storage/nfs-lease.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/fence-devices.h"
@@ -165,6 +168,25 @@ do_gone(tool *t, bool *ret_yes, GError **error)
     return ok;
 }
 
+static void
+print_step(void *unused, const char *step, const char *text)
+{
+    printf("%s: %s\n", step, text);
+}
+
+static bool
+do_end_leases(tool *t, bool *ret_yes, GError **error)
+{
+    g_autoptr(GPtrArray) mounts =
+        qm__nfs_mounts_parse("s:/ /vms nfs4 vers=4.2,addr=127.0.0.1 0 0\n",
+                             "device s:/ mounted on /vms with fstype "
+                             "nfs4\n\tnfsv4:\tlease_time=900\n");
+
+    qm__nfs_take_over(
+        &(qm_nfs_takeover){t->cluster, mounts, t->deadline, print_step, NULL});
+    return true;
+}
+
 static bool
 do_resources(tool *t, bool *ret_yes, GError **error)
 {
@@ -262,6 +284,7 @@ static const struct {
     {"remove", 2, do_remove},
     {"attribute", 3, do_attribute},
     {"can-fence", 1, do_can_fence},
+    {"end-leases", 0, do_end_leases},
     {"threads", 0, do_threads},
 };
 

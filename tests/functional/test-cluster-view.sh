@@ -142,17 +142,22 @@ tool n1 $yes "was fenced at" wait-gone n2 "$boot" "$written" 9 $UUID 20
 tool n3 $yes "was fenced at" gone n2 "$boot" "$written" 9 $UUID 20
 tool n1 $no "" member n2
 tool n1 $yes "" quorate
-later=$((written + 60000000))
-tool n1 $no "was not fenced since" gone n2 "$boot" "$later" 9 $UUID 20
+tool n1 $yes "was fenced at" gone n2 "$boot" $((written + 60000000)) 9 $UUID 20 # a wrong clock
 
-step "back: gone as an earlier boot, and only once it says so"
+step "back: the fencing proves nothing about its next boot"
 lab start n2 || fail "n2 does not start"
-recent=$(now)
-tool n1 $no "" gone n2 "$boot" "$recent" 9 $UUID 20
+tool n1 $no "" gone n2 "$(boot_of n2)" $((written - 60000000)) 9 $UUID 20
 tool n2 $yes "" publish-boot
-tool n1 $yes "has rebooted since" gone n2 "$boot" "$recent" 9 $UUID 20
+lab exec n1 rm /var/lib/quickmig/nodes/n2
+tool n1 $yes "has rebooted since" gone n2 "$boot" "$(now)" 9 $UUID 20
 tool n1 $no "" gone n2 "$(boot_of n2)" "$(now)" 9 $UUID 20
 [[ $(boot_of n2) != "$boot" ]] || fail "same boot identity after a reboot"
+
+step "nor after it has left, even if its date is later than the record's"
+boot=$(boot_of n2)
+lab pacemaker n2 stop
+wait_until 30 is $no n1 member n2 || fail "n2 is not dropped"
+tool n1 $no "was not fenced" gone n2 "$boot" $((written - 60000000)) 9 $UUID 20
 
 step "daemons that hang"
 hangs pacemaker-fenced gone n2 "$boot" "$(now)" 5 $UUID 2
@@ -161,6 +166,7 @@ hangs pacemaker-based gone n2 "$boot" "$(now)" 5 $UUID 2
 hangs pacemaker-based threads
 hangs pacemaker-based attribute n2 note x
 is_false lab exec n1 pidof quickmig-pcmk || fail "a request outlived its deadline"
+lab pacemaker n2 start
 tool n1 $no "" gone n2 "$(boot_of n2)" "$(now)" 5 $UUID 20
 
 step "partition without fencing: lost is not gone"

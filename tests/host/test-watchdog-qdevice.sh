@@ -62,7 +62,7 @@ unarmed_watchdog() {
     works n1 quickmig status "$VM"
     [[ $OUT == *'would not reset a failed node'* ]] || fail "status does not show it: $OUT"
     cable cut n2 0 1
-    at n1 host_waits 300 "grep -q 'SBD is set up so' $LOG" ||
+    at n1 host_waits 300 "grep -q 'its sbd has a disk' $LOG" ||
         fail "n1 does not refuse: $(on n1 tail $LOG)"
     [[ $(leases_ended) -eq $FAILOVERS ]] || fail "the lease was ended"
     same_boot n2

@@ -203,7 +203,7 @@ watchdog_only(void **state)
         {"", "20s", {.sync_ms = 30000}, NULL, "error of cluster "},
         {"", "20s", {.two_node = true}, NULL, "error of cluster "},
         {"", "20s", {0}, "/dev/vdb", "error of cluster "},
-        {"fence_sbd", "20s", {0}, "/dev/vdb", "warning of cluster "},
+        {"fence_sbd", "20s", {0}, "/dev/vdb", "error of cluster "},
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
@@ -220,7 +220,12 @@ watchdog_only(void **state)
 
         assert_true(qm__cib_parse(cib, &model, NULL));
         p.sbd.fencing =
-            qm__watchdog_evaluate(model, "10", cases[i].disks, &p.corosync);
+            qm__watchdog_evaluate(model, "n1",
+                                  &(qm_sbd){.runs = true,
+                                            .armed = true,
+                                            .timeout_s = 10,
+                                            .has_disk = cases[i].disks != NULL},
+                                  &p.corosync);
         text = found(&p, cib, cli_check_sbd);
         assert_string_equal(text, cases[i].found);
     }

@@ -862,7 +862,7 @@ check_PROGRAMS += tests/unit/nfs_takeover_test
 TESTS += tests/unit/nfs_takeover_test
 tests_unit_nfs_takeover_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 tests_unit_nfs_takeover_test_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=qm__cib_load_without_vms,--wrap=qm__fencing_history \
+	-Wl,--wrap=qm__cib_load_without_vms,--wrap=qm__fencing_histories \
 	-Wl,--wrap=qm__cluster_node,--wrap=qm__cluster_quorate \
 	-Wl,--wrap=qm__cluster_is_member,--wrap=qm__cluster_lag \
 	-Wl,--wrap=qm__nfs_connect,--wrap=qm__nfs_has_lease \

@@ -21,6 +21,7 @@ typedef struct {
     const char *name;
     unsigned ended; /* the expected number of leases */
     bool member, rejoins, inquorate, returned, unfenced, fencing, twin, off;
+    bool waited; /* for a watchdog that it does not have */
     int age_s;
     unsigned lapse; /* the look that finds no quorum, counted from 1 */
 } scenario;
@@ -34,25 +35,29 @@ MOCK(bool, qm__cib_load_without_vms, int64_t deadline, qm_cib **ret,
 {
     g_autofree char *xml = g_strdup_printf(
         "<cib><configuration><crm_config><cluster_property_set><nvpair "
-        "name='quickmig-end-nfs-leases' value='%s'/></cluster_property_set>"
+        "name='quickmig-end-nfs-leases' value='%s'/><nvpair "
+        "name='stonith-watchdog-timeout' value='%d'/></cluster_property_set>"
         "</crm_config><nodes>" NODE("n1")
             NODE("n2") "</nodes></configuration>"
                        "<status><node_state uname='n1' crmd='online' "
                        "expected='member'/>"
                        "<node_state uname='n2' crmd='offline' "
                        "expected='%s'/></status></cib>",
-        now.off ? "false" : "true", now.twin ? "one;two" : "one", "two",
-        now.returned ? "member" : "down");
+        now.off ? "false" : "true", now.waited ? 20 : 0,
+        now.twin ? "one;two" : "one", "two", now.returned ? "member" : "down");
 
     return qm__cib_parse(xml, ret, error);
 }
 
-MOCK(bool, qm__fencing_history, const char *name, int64_t deadline,
-     qm_fencings *ret, GError **error)
+MOCK(bool, qm__fencing_histories, int64_t deadline, GHashTable **ret,
+     GError **error)
 {
-    int64_t end_us = now.unfenced ? 0 : fenced_us;
+    const qm_fencings f = {.done = !now.unfenced,
+                           .pending = now.fencing,
+                           .last_us = now.unfenced ? 0 : fenced_us};
 
-    *ret = (qm_fencings){end_us, now.age_s >= 0 ? end_us : 0, now.fencing};
+    *ret = g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
+    g_hash_table_insert(*ret, (char *) "n2", g_memdup2(&f, sizeof f));
     return true;
 }
 
@@ -125,7 +130,8 @@ only_a_freshly_fenced_node_and_only_once(void **state)
         {"same name", .twin = true},
         {"switched off", .off = true},
         {"expired", .age_s = 91},
-        {"dated in the future", .age_s = -3600},
+        {"dated in the future", .ended = 1, .age_s = -3600},
+        {"only waited for", .waited = true},
     };
     g_autoptr(GPtrArray) mounts =
         qm__nfs_mounts_parse("s:/ /vms nfs4 vers=4.2,addr=192.0.2.1 0 0\n", "");
@@ -134,6 +140,10 @@ only_a_freshly_fenced_node_and_only_once(void **state)
                                .report = report};
 
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
+        g_autofree char *notes = g_strdup_printf("%s/%zu", scratch, i);
+
+        g_setenv("QM_STATE_DIR", notes, TRUE);
+        g_setenv("QM_PCMK_PROGRAM", "/bin/true", TRUE); /* publishes doubts */
         now = table[i];
         fenced_us = g_get_real_time() - now.age_s * QM_S;
         ended = looks = 0;

@@ -116,7 +116,7 @@ qm__engine_mark(qm_engine *e, GError **error)
     return true;
 }
 
-/* Without it another node goes by the clocks alone. */
+/* It tells other nodes which fencing is too old to prove anything. */
 void
 qm__engine_need_fencing(qm_engine *e)
 {

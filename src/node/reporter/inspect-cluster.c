@@ -12,8 +12,8 @@
 #include "ops/diagnose/cluster-status.h"
 #include "ops/diagnose/outage.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/cluster-noted.h"
 #include "pacemaker/failover.h"
-#include "pacemaker/fence-devices.h"
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
 
@@ -82,28 +82,24 @@ left_at(qm_inspection *in, const qm_status_node *n)
     return left;
 }
 
-/* The fencing comes first, because the failure is sent at once. */
-static void
-record_outage(qm_inspection *in, const char *node, int64_t left, int64_t fenced)
+/* Two nodes that lose each other both see the other one fail, so a failure
+ * counts once it is fenced.  The fencing comes first, because the failure is
+ * sent at once. */
+static bool
+record_outage(qm_inspection *in, const qm_cib *cib, const char *node,
+              int64_t left, int64_t before_us)
 {
-    qm__node_record_fencing(in, node, fenced);
-    record_failure(in, node, MIN(left != 0 ? left : fenced, fenced - 1));
+    int64_t fenced = qm__node_record_fencing(in, cib, node, before_us);
+
+    if (fenced != 0)
+        record_failure(in, node, MIN(left != 0 ? left : fenced, fenced - 1));
+    return fenced != 0;
 }
 
-/* Two nodes that lose each other both see the other one fail, so a failure
- * counts once it is fenced. */
 static bool
 record_fencing(const round_state *r, const qm_status_node *n, int64_t left)
 {
-    qm_inspection *in = r->in;
-    int64_t fenced = left != 0 || !n->online || qm__passed(in->deep_due)
-                         ? qm__node_new_fencing(in, r->snapshot.cib, n, left,
-                                                qm__op_deadline(&context))
-                         : 0;
-
-    if (fenced != 0)
-        record_outage(in, n->name, left, fenced);
-    return fenced != 0;
+    return record_outage(r->in, r->snapshot.cib, n->name, left, INT64_MAX);
 }
 
 static void
@@ -298,8 +294,6 @@ inspect(round_state *r)
     qm__problem_gone(r->in, 0, QM_EV_QUORUM_REGAINED, "");
     QM_EACH (n, status->hosts)
         inspect_node(r, n);
-    if (qm__passed(r->in->deep_due))
-        r->in->deep_due = qm__deadline_in(QM_ALL_FENCINGS);
     QM_EACH (vm, status->resources)
         if (vm->vm && qm__cib_primitive(r->snapshot.cib, vm->id) != NULL)
             inspect_vm(r, vm);
@@ -319,6 +313,8 @@ qm__inspect_cluster(void *inspection)
     qm__inspection_begin(r.in, PERIOD);
     (void) qm__snapshot_read(&context, &r.snapshot, NULL);
     status = r.snapshot.monitor;
+    if (status != NULL)
+        qm__notes_refresh(r.snapshot.cib, qm__op_deadline(&context));
     if (status == NULL || !status->dc)
         qm__inspect_again_in(r.in, 0);
     else if (status->quorum || status->ignores_quorum)
@@ -339,11 +335,7 @@ qm__inspect_notes(void *inspection)
     if (!qm__cib_load(qm__op_deadline(&context), &cib, NULL))
         return;
     qm__inspection_begin(in, 0);
-    QM_EACH (n, cib->nodes) {
-        int64_t fenced = qm__node_new_note(in, cib, n->name);
-
-        if (fenced != 0 && fenced < in->began_us)
-            record_outage(in, n->name, 0, fenced);
-    }
+    QM_EACH (n, cib->nodes)
+        (void) record_outage(in, cib, n->name, 0, in->began_us);
     qm__inspection_end(in);
 }

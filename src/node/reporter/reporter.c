@@ -3,7 +3,7 @@
 /*
  * Pacemaker stops quickmigd in standby and without quorum, when there is most
  * to report.  So the reporter outlives it, and ends with Pacemaker instead.  It
- * changes nothing in the cluster itself.
+ * changes nothing in the cluster but what pacemaker/sbd.c publishes.
  */
 #include "config.h"
 #include <malloc.h>
@@ -23,6 +23,7 @@
 #include "ops/registry.h"
 #include "outbox.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/cluster-noted.h"
 #include "pacemaker/fence-watch.h"
 #include "replica.h"
 #include "node/reconcile/reconcile.h"
@@ -90,12 +91,22 @@ qm__reporter_ensure(void)
 }
 
 static bool
+has_vms(const qm_cib *cib)
+{
+    QM_EACH (r, cib->primitives)
+        if (r->vm)
+            return true;
+    return false;
+}
+
+/* Watchdog fencing needs a witness; see pacemaker/verdict.c. */
+static bool
 is_wanted(const qm_cib *cib)
 {
     QM_EACH (r, cib->primitives)
         if (r->daemon)
             return true;
-    return qm__daemon_runs();
+    return qm__daemon_runs() || (has_vms(cib) && qm__sbd_runs());
 }
 
 /* Pacemaker writes the file whenever the configuration has changed. */
@@ -133,8 +144,10 @@ read_cib(reporter *r)
     if (cib == NULL)
         return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
     r->defining = qm__defines_start(cib);
-    if (qm__cib_has_new_boot(cib))
-        qm__fencing_look();
+    qm__notes_refresh(cib, qm__deadline_in(CALL));
+    if (has_vms(cib)) /* a failure is retried */
+        (void) qm__watchdog_publish(cib, r->self.name, qm__deadline_in(CALL),
+                                    NULL);
     if (qm__mesh_configure(r->replica.mesh, cib) || !r->has_key)
         r->replica.announce_at = 0;
     if (!r->has_key)

@@ -169,6 +169,7 @@ static char *
 configured_cause(const qm_snapshot *s, const qm_status_rsc *resource)
 {
     g_autoptr(qm_blocker) b = qm__blocker_of_cluster(s->cib, s->monitor);
+    qm_watchdog watchdog = s->watchdog;
 
     if (b != NULL && !qm__blocker_is_transient(b))
         return g_strdup(b->text);
@@ -176,7 +177,12 @@ configured_cause(const qm_snapshot *s, const qm_status_rsc *resource)
         return g_strdup("Pacemaker does not manage it");
     if (s->monitor->no_fencing)
         return g_strdup("fencing is disabled");
-    return g_strdup(qm__watchdog_obstacle(s->cib, &s->watchdog));
+    if (s->cib != NULL && resource->nodes != NULL &&
+        qm__watchdog_property(s->cib) != NULL &&
+        qm__watchdog_published(s->cib, resource->nodes->name, &watchdog))
+        watchdog.wait_s = qm__watchdog_wait(s->cib, resource->nodes->name,
+                                            &(qm_sbd){.variable_s = 1});
+    return g_strdup(qm__watchdog_obstacle(s->cib, &watchdog));
 }
 
 static bool

@@ -9,6 +9,7 @@
 #include "outage.h"
 #include "pacemaker/failover.h"
 #include "pacemaker/rest.h"
+#include "pacemaker/sbd.h"
 
 /* --- Pacemaker ----------------------------------------------------------- */
 
@@ -19,6 +20,7 @@ qm__outage_free(qm_outage *down)
         return;
     g_free(down->resource);
     g_free(down->lost);
+    g_free(down->unproven);
     g_ptr_array_unref(down->failures);
     qm__blocker_free(down->blocker);
     g_free(down);
@@ -66,6 +68,21 @@ add_failures(qm_outage *down, const qm_cib *cib)
                                 qm__node_failure_new(state->name, a->operation,
                                                      a->exit_reason));
     g_ptr_array_sort(down->failures, by_node);
+}
+
+static char *
+unproven_owner(const qm_outage *down, const qm_cib *cib)
+{
+    QM_EACH (n, cib->nodes) {
+        g_autofree char *refusal = g_strdup_printf(
+            "%s %s", n->name, qm__cause_text(QM_CAUSE_OWNER_ALIVE));
+
+        QM_EACH_IN (const qm_node_failure, f, down->failures)
+            if (qm__doubt_of(cib, n->name).flaw != QM_WATCHDOG_SOUND &&
+                strstr(f->reason, refusal) != NULL)
+                return g_strdup(n->name);
+    }
+    return NULL;
 }
 
 /* What Pacemaker does not know any more. */
@@ -118,6 +135,7 @@ qm__outage_new(const qm_cib *cib, const qm_status *monitor,
     down->failures = g_ptr_array_new_with_free_func(qm__node_failure_free);
     if (n != NULL) {
         add_failures(down, cib);
+        down->unproven = unproven_owner(down, cib);
         down->blocker = find_blocker(down, cib, monitor);
         down->recovering = down->blocker != NULL &&
                            down->blocker->kind == QM_BLOCKER_FENCING_PENDING;
@@ -305,6 +323,11 @@ qm__outage_fix(const qm_outage *down)
 {
     if (down->recovering)
         return g_strdup(QM_NO_FIX);
+    if (down->unproven != NULL)
+        return g_strdup_printf(
+            "stonith_admin --confirm %s; crm_resource --cleanup --resource %s"
+            "   # only after you have powered %s off",
+            down->unproven, down->resource, down->unproven);
     if (down->blocker != NULL && !is_down_by_failures(down))
         return g_strdup(down->blocker->fix);
     if (down->lost != NULL)

@@ -15,10 +15,11 @@
 #include "ops/lookup/node-failures.h"
 
 typedef struct {
-    char *resource;      /* NULL: not known */
-    char *lost;          /* its node, if lost and not fenced; else NULL */
-    bool recovering;     /* Pacemaker is about to start it */
-    bool cannot_fence;   /* it was tried, and failed */
+    char *resource;    /* NULL: not known */
+    char *lost;        /* its node, if lost and not fenced; else NULL */
+    char *unproven;    /* its node, if its fencing proves nothing; else NULL */
+    bool recovering;   /* Pacemaker is about to start it */
+    bool cannot_fence; /* it was tried, and failed */
     GPtrArray *failures; /* qm_node_failure */
     bool awaits_storage; /* its failed start is repeated when that is back */
     qm_blocker *blocker; /* what else keeps it down; NULL: nothing known */

@@ -12,9 +12,8 @@
 #include <stdio.h>
 #include <crm/crm.h>
 #include <crm/stonith-ng.h>
-#include "base/timeouts.h"
 #include "client.h"
-#include "pacemaker/cluster.h"
+#include "pacemaker/fence-devices.h"
 
 #define FENCER_LIMIT_S 120 /* the caller's deadline comes first */
 
@@ -31,47 +30,42 @@ connect_fencer(void)
 }
 
 static bool
-stops_node(const stonith_history_t *entry, const char *node)
+stops_node(const stonith_history_t *entry)
 {
-    return entry->target != NULL &&
-           g_ascii_strcasecmp(entry->target, node) == 0 &&
+    return entry->target != NULL && entry->state != st_failed &&
            (g_strcmp0(entry->action, "off") == 0 ||
             g_strcmp0(entry->action, "reboot") == 0);
 }
 
-/* Prints the end of the node's last fencing (µs since 1970, or 0), whether one
- * is in progress (0 or 1), and the last end that is not in the future. */
+/* Prints "KIND END NODE" for each fencing that has not failed, and then "end".
+ * KIND: p(ending), d(one) or c(onfirmed).  END: µs since 1970, or 0. */
 int
-client_fence_history(char **args)
+client_fencings(char **args)
 {
     stonith_t *fencer = connect_fencer();
     stonith_history_t *entry = NULL;
-    int64_t fenced_us = 0, past_us = 0;
-    bool pending = false;
     int rc;
 
     if (fencer == NULL)
         return ENOTCONN;
-    rc = fencer->cmds->history(fencer, st_opt_sync_call, args[0], &entry,
+    rc = fencer->cmds->history(fencer, st_opt_sync_call, NULL, &entry,
                                FENCER_LIMIT_S);
     (void) fencer->cmds->disconnect(fencer); /* only read */
     if (rc != pcmk_ok)
         return pcmk_legacy2rc(rc);
     for (; entry != NULL; entry = entry->next) {
-        int64_t end = (int64_t) entry->completed * G_USEC_PER_SEC +
-                      entry->completed_nsec / 1000;
-
-        if (!stops_node(entry, args[0]))
+        if (!stops_node(entry))
             continue;
-        if (entry->state == st_done)
-            fenced_us = MAX(fenced_us, end);
-        else if (entry->state != st_failed)
-            pending = true;
-        if (entry->state == st_done &&
-            end <= g_get_real_time() + QM_CLOCK_TOLERANCE)
-            past_us = MAX(past_us, end);
+        if (entry->state != st_done)
+            printf("p 0 %s\n", entry->target);
+        else
+            printf("%c %" PRId64 " %s\n",
+                   g_strcmp0(entry->delegate, QM_CONFIRMED_BY) == 0 ? 'c' : 'd',
+                   (int64_t) entry->completed * G_USEC_PER_SEC +
+                       entry->completed_nsec / 1000,
+                   entry->target);
     }
-    printf("%" PRId64 " %d %" PRId64 "\n", fenced_us, pending, past_us);
+    printf("end\n");
     return pcmk_rc_ok;
 }
 

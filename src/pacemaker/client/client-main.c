@@ -36,7 +36,7 @@ static const struct {
     {"delete", "XPATH", 1, 1, client_delete},
     {"node-attribute", "NODE attribute|utilization NAME [VALUE]", 3, 4,
      client_node_attribute},
-    {"fence-history", "NODE", 1, 1, client_fence_history},
+    {"fencings", "", 0, 0, client_fencings},
     {"fence-devices", "NODE", 1, 1, client_fence_devices},
     {"fail", "NODE RESOURCE", 2, 2, client_fail},
     {"refresh", "NODE RESOURCE", 2, 2, client_refresh},

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * quickmig-pcmk serve: keeps a copy of the CIB current from Pacemaker's diffs,
- * and answers "query" and "select" from it.  A child passes "fence-history" on
+ * and answers "query" and "select" from it.  A child passes "fencings" on
  * to the fencer.  A request is one message with its words; the reply is one
  * byte with a file that holds the output.  Any failure closes the connection,
  * and the caller asks Pacemaker itself.
@@ -239,7 +239,7 @@ ask_fencer(int connection, char **args)
     (void) alarm(CHILD_S);
     file = memfd_create("answer", MFD_CLOEXEC);
     if (file >= 0 && dup2(file, STDOUT_FILENO) >= 0 &&
-        client_fence_history(args) == pcmk_rc_ok && fflush(stdout) == 0)
+        client_fencings(args) == pcmk_rc_ok && fflush(stdout) == 0)
         reply(connection, file);
     _exit(CRM_EX_OK);
 }
@@ -260,7 +260,7 @@ answer(int connection, char **words)
         reply(connection, file);
         if (file >= 0)
             (void) close(file);
-    } else if (count == 2 && strcmp(words[0], "fence-history") == 0) {
+    } else if (count == 1 && strcmp(words[0], "fencings") == 0) {
         ask_fencer(connection, words + 1);
     }
 }

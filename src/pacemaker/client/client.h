@@ -22,7 +22,7 @@ int client_node_attribute(char **args);
 int client_serve(char **args);
 
 /* client-fencer.c */
-int client_fence_history(char **args);
+int client_fencings(char **args);
 int client_fence_devices(char **args);
 
 /* client-controller.c */

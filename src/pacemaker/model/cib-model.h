@@ -104,6 +104,7 @@ typedef struct qm_cib_constraint {
 typedef struct qm_fencing_level {
     const struct qm_fencing_level *next;
     const char *devices;
+    const char *target; /* NULL: by a pattern or an attribute */
 } qm_fencing_level;
 
 /* --- status section ------------------------------------------------------ */
@@ -130,7 +131,8 @@ typedef struct qm_node_state {
     const struct qm_node_state *next;
     const char *name; /* never NULL */
     bool online;      /* a member whose controller takes part */
-    bool joined, expected_down, remote;
+    bool joined, expected_up, expected_down, remote;
+    bool has_history;          /* if only an empty one; a fencing erases it */
     const qm_attr *attributes; /* transient */
     const qm_cib_action *history;
 } qm_node_state;

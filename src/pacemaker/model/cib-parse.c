@@ -232,16 +232,30 @@ static void
 read_state(qm_cib *cib, xmlNode *n)
 {
     qm_node_state *s = APPEND(cib->states);
+    const xmlNode *next = xmlNextElementSibling(n);
 
     s->name = TEXT(n, "uname");
     s->online = says(n, "in_ccm", "true") && says(n, "crmd", "online");
     s->joined = qm__walk_has(n, "join", "member");
     s->expected_down = qm__walk_has(n, "expected", "down");
+    s->expected_up = qm__walk_has(n, "expected", "member");
+    /* In a part of the CIB it follows the node (cib-load.c). */
+    s->has_history = qm__walk_child(n, "lrm") != NULL ||
+                     (next != NULL && qm__same((char *) next->name, "lrm"));
     s->remote = qm__walk_has(n, "remote_node", "true");
     QM_EACH_ELEMENT (all, n, "transient_attributes")
         read_sets(cib, all, "instance_attributes", &s->attributes);
     QM_EACH_ELEMENT (op, n, "lrm_rsc_op")
         read_action(cib, op, APPEND(s->history));
+}
+
+static void
+read_level(qm_cib *cib, xmlNode *n)
+{
+    qm_fencing_level *level = APPEND(cib->levels);
+
+    level->devices = TEXT(n, "devices");
+    level->target = TEXT(n, "target");
 }
 
 /* --- all of it ----------------------------------------------------------- */
@@ -277,8 +291,7 @@ read_element(qm_cib *cib, xmlNode *n)
     else if (qm__same(name, "op_defaults"))
         read_sets(cib, n, "meta_attributes", &cib->op_defaults);
     else if (qm__same(name, "fencing-level"))
-        ((qm_fencing_level *) APPEND(cib->levels))->devices =
-            TEXT(n, "devices");
+        read_level(cib, n);
 }
 
 static void

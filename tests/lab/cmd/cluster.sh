@@ -44,11 +44,28 @@ TOTEM
     } >"$LAB_DIR/corosync.conf"
 }
 
+# sbd_start NODE SETTING...  Its watchdog is a fake, but sbd resets the node itself.
+sbd_start() {
+    in_node "$1" test ! -w /proc/sysrq-trigger -a ! -w /proc/sys/kernel/sysrq ||
+        die "$1 could reset this machine"
+    printf '%s\n' "${@:2}" | grep -Eqx 'SBD_WATCHDOG_DEV=/dev/(zero|null)' ||
+        die "sbd must not get a real watchdog"
+    in_node "$1" cp "$QM_LAB_SBD/settings" /etc/default/sbd
+    in_node "$1" env "${@:2}" LD_PRELOAD="$QM_LAB_SBD/fake-watchdog.so" \
+        sbd -p /run/sbd.pid watch >>"$(node_dir "$1")/sbd.out" 2>&1 </dev/null ||
+        die "sbd does not start on $1"
+}
+
+# QM_LAB_SBD: a directory with sbd's settings; see tests/cluster/sbd.sh.
 # QM_LAB_ENVIRONMENT: NAME=VALUE words for Pacemaker and what it starts.
 pacemaker_start() {
     local pid environment
     read -ra environment <<<"${QM_LAB_ENVIRONMENT:-}"
     pid=$(node_pid "$1") || return 1
+    if [[ -n ${QM_LAB_SBD:-} ]]; then
+        mapfile -t -O ${#environment[@]} environment <"$QM_LAB_SBD/settings"
+        sbd_start "$1" "${environment[@]}"
+    fi
     log "$1: starting pacemaker"
     spawn_logged "$(node_dir "$1")/pacemaker.out" \
         "$LABNS" exec "$pid" setsid -f env \
@@ -66,6 +83,11 @@ stop_daemon() {
     wait_until "$3" "end of $2 on $1" daemon_gone "$1" "$2"
 }
 
+sbd_stop() {
+    in_node "$1" pkill -TERM -F /run/sbd.pid
+    wait_until 20 "end of sbd on $1" daemon_gone "$1" sbd
+}
+
 # "stop" is what systemd does at a clean shutdown: the node leaves first.
 cmd_pacemaker() {
     [[ $# -eq 2 ]] || die_usage "pacemaker needs NODE and start or stop"
@@ -77,6 +99,7 @@ cmd_pacemaker() {
         pacemaker_start "$1"
         cluster_wait_member "$1" ;;
     stop) stop_daemon "$1" pacemakerd 300
+        [[ -z ${QM_LAB_SBD:-} ]] || sbd_stop "$1"
         stop_daemon "$1" corosync 20 ;;
     *) die_usage "pacemaker: unknown '$2'" ;;
     esac

@@ -20,6 +20,7 @@ class Controller:
         self.world, self.cib, self.kernel = world, world.cib, world.kernel
         self.executors = {}
         self.fenced_at = {}
+        self.earlier_fencings = []      # (node, date)
         self.fencing = set()
         self.active = False
         self.transitions = self.recorded_at = 0
@@ -54,6 +55,9 @@ class Controller:
         self.fencing.add(node)
         yield FENCE_TIME
         self.fencing.remove(node)
+        if node.name in self.fenced_at:
+            self.earlier_fencings.append(
+                (node.name, self.fenced_at[node.name]))
         self.fenced_at[node.name] = self.kernel.wall
         self.cib.remove(self.cib.state(node))
         self.set_membership(node, expected="down")

@@ -102,7 +102,7 @@ class Tools:
             return self.cib.edit_with(argv)
         operation = option(argv, "--operation", "")
         for name, executor in self.controller.executors.items():
-            for history in list(self.cib.histories(executor.node)):
+            for history in self.cib.state(executor.node).findall("lrm/*/*"):
                 resource = history.get("id")
                 failed = history.xpath(
                     "*[contains(@id, '_last_failure_') and @rc-code != 0 and "
@@ -166,7 +166,12 @@ class Tools:
             case ["dc-state"]:
                 return success("S_IDLE\n" if self.controller.idle()
                                else "S_TRANSITION_ENGINE\n")
-            case ["fence-history", node]:
+            case ["fencings"]:
+                return success("".join(
+                    f"d {int(wall * SECOND)} {name}\n" for name, wall in (
+                        *self.controller.earlier_fencings,
+                        *self.controller.fenced_at.items())) + "end\n")
+            case ["fence-history", node]:       # 0.5.0
                 time = self.controller.fenced_at.get(node, 0)
                 end = int(time * SECOND)
                 return success(f"{end} 0 {end}\n")

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A member's lease is never ended.  A fenced host may be rebooting, so a lease
- * is ended at most once for each fencing, and only while the fenced boot's
- * lease can still exist.  tests/model/lease.pml has the race with its return.
+ * A lease is ended only on a verdict that its node is gone
+ * (pacemaker/verdict.c), and never a member's.  A fenced host may be rebooting,
+ * so a lease is ended at most once for each fencing, and only while the fenced
+ * boot's lease can still exist.  tests/model/lease.pml has the race with its
+ * return.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -13,8 +15,8 @@
 #include "base/timeouts.h"
 #include "nfs-takeover.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/cluster-noted.h"
 #include "pacemaker/nfs-clients.h"
-#include "pacemaker/sbd.h"
 #include "storage/nfs-lease.h"
 
 #define SERVER_AT_MOST (10 * QM_S)
@@ -23,9 +25,8 @@
 
 typedef struct {
     const qm_nfs_takeover *t;
-    const qm_cib *cib;
     const qm_nfs_client *client;
-    int64_t fenced_us;
+    const qm_verdict *verdict;
 } fenced_node;
 
 /* Waits for quorum, and for the node to leave until @leaves_by.  A quorum
@@ -63,16 +64,16 @@ is_still_out(void *opaque, GError **error)
 static bool
 await_watchdog(const fenced_node *f, GError **error)
 {
-    qm_watchdog w;
+    int64_t delay = qm__verdict_delay(f->verdict, qm__now());
 
-    if (!qm__watchdog_load(f->cib, f->t->deadline, &w, error))
-        return false;
-    while (!qm__watchdog_has_fired(&w, f->fenced_us, g_get_real_time())) {
-        if (qm__watchdog_is_broken(&w) || qm__passed(f->t->deadline))
-            return qm__fail(error, QM_ERROR_REFUSED,
-                            "its watchdog may not have reset it");
-        g_usleep(POLL);
-    }
+    if (delay < 0)
+        return qm__fail(error, QM_ERROR_REFUSED, "it may still run, because %s",
+                        qm__watchdog_flaw_text(f->verdict->flaw));
+    if (delay > qm__remaining(f->t->deadline))
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "its watchdog may not have reset it yet");
+    if (delay > 0)
+        g_usleep((gulong) delay);
     return true;
 }
 
@@ -124,7 +125,7 @@ end_once(fenced_node *f, const qm_nfs_mount *mount, bool *ret_ended,
     g_autofree char *path = g_strdup_printf("%s/nfs-%s-%s-%u", qm__run_dir(),
                                             node, mount->address, mount->port);
     g_autofree char *lock_path = g_strconcat(path, ".lock", NULL);
-    g_autofree char *fencing = g_strdup_printf("%" PRIi64, f->fenced_us);
+    g_autofree char *fencing = g_strdup_printf("%" PRIi64, f->verdict->time_us);
     g_autofree char *handled = NULL;
     g_autoptr(qm_lock) lock = NULL;
 
@@ -148,7 +149,7 @@ end_and_report(fenced_node *f, const qm_nfs_mount *mount)
     g_autofree char *text = NULL;
     bool ended = false;
 
-    if (g_get_real_time() > f->fenced_us + mount->lease_s * QM_S)
+    if (g_get_real_time() > f->verdict->time_us + mount->lease_s * QM_S)
         return;
     if (!end_once(f, mount, &ended, &why))
         text = g_strdup_printf("did not end the lease of %s on %s: %s; its "
@@ -174,12 +175,17 @@ take_over(const qm_nfs_takeover *t, GError **error)
         return true;
     clients = qm__nfs_clients(cib);
     for (guint i = 0; i < clients->len; i++) {
-        fenced_node f = {.t = t, .cib = cib, .client = clients->pdata[i]};
+        const qm_nfs_client *client = clients->pdata[i];
+        g_auto(qm_inquiry) q = {.node = client->node};
+        fenced_node f = {t, client, &q.verdict};
 
-        if (f.client->owners[0] != NULL &&
-            !qm__nfs_fenced_at(f.client, t->deadline, &f.fenced_us, error))
+        if (client->owners[0] == NULL || !client->down)
+            continue;
+        if (!qm__notes_inquire(&q, t->deadline, error))
             return false;
-        for (guint k = 0; f.fenced_us != 0 && k < t->mounts->len; k++)
+        if (q.pending || q.verdict.fate < QM_FATE_UNPROVEN)
+            continue;
+        for (guint k = 0; k < t->mounts->len; k++)
             end_and_report(&f, t->mounts->pdata[k]);
     }
     return true;
