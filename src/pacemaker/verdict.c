@@ -141,7 +141,7 @@ flaw_of(const qm_verdict *v, const qm_sighting *s)
 static bool
 has_new_entry(const qm_verdict *v, const qm_sighting *s)
 {
-    if (v->notified)
+    if (v->notified || s->doubt.flaw != QM_WATCHDOG_SOUND)
         return true;
     if (s->history.done == 0 || s->old_history)
         return false;

@@ -19,6 +19,8 @@ manage() { # true|false
 rejoins() {
     lab pacemaker n3 start
     cluster_idle
+    on n1 crm_resource --cleanup --resource vm1 # the refused starts; quickmigd would do it
+    cluster_idle
     [[ $(vm_node vm1) == n3 ]] || die "vm1 does not count as running on n3"
     vm_same_boot vm1
 }

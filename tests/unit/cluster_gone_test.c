@@ -163,6 +163,8 @@ with_and_without_a_reporter(void **state)
         {"on disk fail slow start cleanup confirm", 0},
         {"on disk fail slow start confirm elsewhere", 0},
         {"on disk fail confirm reboot join fail slow start confirm", 0},
+        {"on disk fail slow start cleanup elsewhere", NEVER},
+        {"on disk fail slow start cleanup elsewhere start confirm", 0},
         {"remove start", NEVER},
         {"remove start confirm", 0},
     };
