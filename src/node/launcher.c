@@ -157,8 +157,10 @@ qm__launcher_main(void)
     (void) virInitialize(); /* every child would have to do that first */
     qm__io_spares_open();
     while (p[0].revents == 0) {
-        if (poll(p, 2, -1) > 0 && p[1].revents != 0 && !accept_request(p[1].fd, title)) {
-            qm__warning("%s: %s", qm__roles[QM_ROLE_LAUNCHER].failure, g_strerror(errno));
+        if (poll(p, 2, -1) > 0 && p[1].revents != 0 &&
+            !accept_request(p[1].fd, title)) {
+            qm__warning("%s: %s", qm__roles[QM_ROLE_LAUNCHER].failure,
+                        g_strerror(errno));
             return EXIT_FAILURE; /* quickmigd starts another one */
         }
         while (waitpid(-1, NULL, WNOHANG) > 0)

@@ -362,8 +362,8 @@ qm__sources_may_move(qm_engine *e, GError **error)
             qm_vault_get_info(e->vault)->name);
     if (qm__data_job_is_orphaned(qm__engine_uuid(e)))
         qm__sources_watch(e);
-    return check_size(e, error) && qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
-           qm__stamps_check(e, error) &&
+    return check_size(e, error) && qm__busy_wait(e, error) &&
+           qm__sources_adopt(e, error) && qm__stamps_check(e, error) &&
            may_leave(e, e->sources->disks, qm__source_remedy, error) &&
            may_leave(e, e->sources->added, qm__source_added_remedy, error);
 }

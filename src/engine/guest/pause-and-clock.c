@@ -39,7 +39,8 @@ static struct {
 static char *
 read_note(const uint8_t *uuid)
 {
-    return unwritten.text != NULL && memcmp(unwritten.uuid, uuid, QM_UUID_LEN) == 0
+    return unwritten.text != NULL &&
+                   memcmp(unwritten.uuid, uuid, QM_UUID_LEN) == 0
                ? g_strdup(unwritten.text)
                : qm__note_read(uuid, NOTE);
 }
@@ -52,7 +53,8 @@ write_note(qm_engine *e, const char *before, const char *now)
     if (unwritten.text == NULL && g_strcmp0(before, now) == 0)
         return;
     memcpy(unwritten.uuid, qm__engine_uuid(e), QM_UUID_LEN);
-    unwritten.text = qm__note_write(qm__engine_uuid(e), NOTE, now, &why) ? NULL : now;
+    unwritten.text =
+        qm__note_write(qm__engine_uuid(e), NOTE, now, &why) ? NULL : now;
     if (why != NULL)
         qm__engine_report(e, "pause", "%s", why->message);
 }
