@@ -15,6 +15,7 @@
 #include "ops/vault/discard.h"
 #include "ops/vm/disks.h"
 #include "ops/data/move-disk.h"
+#include "ops/protect/convert.h"
 #include "ops/protect/protect-anywhere.h"
 #include "ops/unprotect/config-file.h"
 #include "ops/unprotect/release-disks.h"
@@ -38,20 +39,35 @@
 #define ACCEPT_WITHIN (30 * QM_S)
 
 static const qm_remote_op *const operations[] = {
-    &qm__remote_attach,         &qm__remote_cancel_disk_move,
-    &qm__remote_config_file,    &qm__remote_console,
-    &qm__remote_detach,         &qm__remote_details,
-    &qm__remote_discard,        &qm__remote_edit,
-    &qm__remote_grow,           &qm__remote_guests,
-    &qm__remote_move_disk,      &qm__remote_protect,
-    &qm__remote_rebuild,        &qm__remote_release,
-    &qm__remote_remove,         &qm__remote_resize,
-    &qm__remote_set_cpu,        &qm__remote_unprotect,
-    &qm__remote_vault_contents, &qm__remote_vault_move,
-    &qm__remote_backup,         &qm__remote_clone,
-    &qm__remote_hold,           &qm__remote_restore,
-    &qm__remote_snapshot,       &qm__remote_restore_test,
-    &qm__remote_erase,          NULL,
+    &qm__remote_attach,
+    &qm__remote_cancel_disk_move,
+    &qm__remote_config_file,
+    &qm__remote_test_file,
+    &qm__remote_console,
+    &qm__remote_detach,
+    &qm__remote_details,
+    &qm__remote_discard,
+    &qm__remote_edit,
+    &qm__remote_grow,
+    &qm__remote_guests,
+    &qm__remote_move_disk,
+    &qm__remote_protect,
+    &qm__remote_rebuild,
+    &qm__remote_release,
+    &qm__remote_remove,
+    &qm__remote_resize,
+    &qm__remote_set_cpu,
+    &qm__remote_unprotect,
+    &qm__remote_vault_contents,
+    &qm__remote_vault_move,
+    &qm__remote_backup,
+    &qm__remote_clone,
+    &qm__remote_hold,
+    &qm__remote_restore,
+    &qm__remote_snapshot,
+    &qm__remote_restore_test,
+    &qm__remote_erase,
+    NULL,
 };
 
 int

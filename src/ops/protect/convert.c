@@ -8,13 +8,13 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/share-files.h"
+#include "base/share.h"
 #include "base/strv.h"
 #include "domain/domxml-text.h"
 #include "base/timeouts.h"
 #include "convert.h"
 #include "ops/check/preflight.h"
 #include "ops/lookup/resource-defaults.h"
-#include "ops/unprotect/config-file.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/edit/vm-size.h"
 #include "pacemaker/model/published.h"
@@ -25,6 +25,49 @@
 typedef qm_protect_result protection;
 
 /* --- where, and from which definition ------------------------------------ */
+
+typedef struct {
+    const char *node, *path;
+} file_request;
+
+typedef struct {
+    bool readable;
+} file_result;
+
+/* A request that cannot be passed on is run on the caller's node. */
+static bool
+test_file(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    const file_request *r = in;
+    qm_node self;
+
+    if (!qm__this_node(&self, error))
+        return false;
+    ((file_result *) out)->readable =
+        g_ascii_strcasecmp(self.name, r->node) == 0 &&
+        qm__path_access(r->path, R_OK) == 0;
+    return true;
+}
+
+const qm_remote_op qm__remote_test_file = {
+    .name = "test file",
+    .run = test_file,
+    .request = QM_FIELDS(QM_FIELD(TEXT, file_request, node),
+                         QM_FIELD(TEXT, file_request, path)),
+    .result = QM_FIELDS(QM_FIELD(PLAIN, file_result, readable)),
+    .request_size = sizeof(file_request),
+    .result_size = sizeof(file_result),
+};
+
+static bool
+is_on(const qm_op_context *ctx, const char *node, const char *path)
+{
+    file_result there;
+
+    return qm__remote_run_on(ctx, &qm__remote_test_file, node,
+                             &(file_request){node, path}, &there, NULL) &&
+           there.readable;
+}
 
 /* That node has the newest UEFI variables and TPM state. */
 static const char *
@@ -52,13 +95,13 @@ qm__convert_node(const qm_op_context *ctx, const qm_cib *cib, const qm_vd *vd)
 
     if (active != NULL || vd->config == NULL || !qm__this_node(&self, NULL))
         return active;
-    if (last != NULL && qm__config_file_is_on(ctx, last, vd->config))
+    if (last != NULL && is_on(ctx, last, vd->config))
         return g_strdup(last);
-    if (qm__config_file_is_on(ctx, self.name, vd->config))
+    if (is_on(ctx, self.name, vd->config))
         return NULL;
     QM_EACH (state, cib->states)
         if (state->online && !state->remote &&
-            qm__config_file_is_on(ctx, state->name, vd->config))
+            is_on(ctx, state->name, vd->config))
             return g_strdup(state->name);
     return NULL;
 }

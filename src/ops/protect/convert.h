@@ -6,6 +6,7 @@
 /*
  * What protect does only for a VM that has a VirtualDomain resource.
  */
+#include "ops/remote/remote.h"
 #include "protect.h"
 
 /* The node that has to convert it; NULL: this one.  The caller frees. */
@@ -18,5 +19,7 @@ bool qm__convert_read_xml(qm_protect_result *p, GError **error);
 bool qm__convert_rehearse(qm_protect_result *p, GError **error);
 /* After a failure: removes the new vault if VirtualDomain has the VM again. */
 void qm__convert_withdraw(const qm_protect_result *p);
+
+extern const qm_remote_op qm__remote_test_file;
 
 #endif

@@ -26,7 +26,7 @@
 
 typedef struct {
     const char *node, *path;
-    const char *xml; /* NULL: only look for the file */
+    const char *xml;
     const char *hypervisor;
     bool dry_run;
 } request;
@@ -152,10 +152,8 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     if (g_ascii_strcasecmp(self.name, r->node) != 0)
         return qm__refuse(error, "this is not %s", r->node);
     ret->reached = true;
-    if (r->xml != NULL)
-        return give(ctx, r, ret, error);
-    ret->has_it = qm__path_access(r->path, R_OK) == 0;
-    return true;
+    return r->xml != NULL ? give(ctx, r, ret, error)
+                          : qm__refuse(error, "the request has no definition");
 }
 
 const qm_remote_op qm__remote_config_file = {
@@ -170,18 +168,6 @@ const qm_remote_op qm__remote_config_file = {
     .request_size = sizeof(request),
     .result_size = sizeof(result),
 };
-
-bool
-qm__config_file_is_on(const qm_op_context *ctx, const char *node,
-                      const char *path)
-{
-    result there;
-
-    return qm__remote_run_on(ctx, &qm__remote_config_file, node,
-                             &(request){.node = node, .path = path}, &there,
-                             NULL) &&
-           there.has_it;
-}
 
 /* --- on all -------------------------------------------------------------- */
 

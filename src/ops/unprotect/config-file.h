@@ -14,9 +14,6 @@ bool qm__config_files_check(const qm_unprotect_result *r, GError **error);
 /* Writes the definition, and removes libvirt's own.  Call this once the record
  * is OFF. */
 bool qm__config_files_write(const qm_unprotect_result *r, GError **error);
-/* Can @node read the file @path? */
-bool qm__config_file_is_on(const qm_op_context *ctx, const char *node,
-                           const char *path);
 
 extern const qm_remote_op qm__remote_config_file;
 
