@@ -38,11 +38,12 @@ not(//parameter[not(@required)] | //parameter[not(@reloadable)])
 not(//@unique)
 not(//parameter[@name = preceding-sibling::parameter/@name])
 not(//parameter[@required='1' and content/@default])
-not(//parameter[@required='0' and not(content/@default) and @name != 'image_secret' and @name != 'health_command' and @name != 'monitor_scripts' and @name != 'network_map' and @name != 'migration_uri' and @name != 'migration_address'])
+not(//parameter[@required='0' and not(content/@default) and @name != 'vault' and @name != 'config' and @name != 'image_secret' and @name != 'health_command' and @name != 'monitor_scripts' and @name != 'network_map' and @name != 'migration_uri' and @name != 'migration_address'])
 not(//content[@type='select' and count(option) < 2])
 not(//content[@type='select' and not(option/@value = @default)])
 not(//content[@type!='string' and @type!='integer' and @type!='select'])
-//parameter[@name='vault'][@required='1'][@unique-group]
+//parameter[@name='vault'][@unique-group]
+//parameter[@name='config'][@unique-group]
 not(//action[not(@timeout)])
 not(//action[@name='monitor' and not(@interval and @depth)])
 //action[@name='start'] and //action[@name='stop']
@@ -92,11 +93,11 @@ touches_nothing() {
 shells_understand_it() {
     local out
     out=$(on n1 crm ra info ocf:quickmig:VirtualMachine) || die "crm ra info"
-    grep -q '^vault\* (string)' <<<"$out" || die "crm: $out"
+    grep -q '^vault (string)' <<<"$out" || die "crm: $out"
     grep -q '^stop_action (select, \[auto\])' <<<"$out" || die "crm: $out"
     grep -q 'migrate_to  *timeout=300s' <<<"$out" || die "crm: $out"
     out=$(on n1 pcs resource describe ocf:quickmig:VirtualMachine) || die "pcs"
-    grep -q 'vault (required) (unique group: vault)' <<<"$out" ||
+    grep -q 'vault (unique group: vault)' <<<"$out" ||
         die "pcs: $out"
     on n1 crm_resource --show-metadata ocf:quickmig:VirtualMachine \
         >"$WORK/shown.xml" || die "crm_resource --show-metadata"

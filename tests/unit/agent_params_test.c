@@ -166,7 +166,7 @@ test_unknown(void **state)
     static const struct {
         const char *variable, *unknown; /* NULL: it is known */
     } rows[] = {
-        {"OCF_RESKEY_config=/etc/vm.xml", "config"},
+        {"OCF_RESKEY_force_stop=true", "force_stop"},
         {"OCF_RESKEY_vaul=x", "vaul"},
         {"OCF_RESKEY_vaultx=x", "vaultx"},
         {"OCF_RESKEY_Vault=x", "Vault"},
