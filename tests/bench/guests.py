@@ -102,12 +102,17 @@ class Postgres(LabGuest):
 
 class FullCache(Postgres):
     """Idle, after its programs and libraries have filled the page cache."""
+    fill = "find /usr -type f -readable -exec cat {} + >/dev/null; true"
 
     def wait_ready(self, lab, name):
         self.sql(lab, "SELECT 1")
         lab.on("sw", "psql", "-Xq", "-d", DATABASE, "-c",
-               "COPY (SELECT WHERE false) TO PROGRAM "
-               "'find /usr -type f -readable -exec cat {} + >/dev/null; true'")
+               f"COPY (SELECT WHERE false) TO PROGRAM '{self.fill}'")
 
     def wait_running(self, lab, name):
         self.sql(lab, "SELECT 1")
+
+
+class Incompressible(FullCache):
+    """Idle, with random bytes in 200 of its 512 MiB."""
+    fill = "head -c 200M /dev/urandom >/dev/shm/random; " + FullCache.fill

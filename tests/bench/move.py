@@ -8,7 +8,7 @@ import time
 import gluster
 from benchlab import (BROKEN, BenchError, PingWatch, TickWatch, say,
                       wait_until)
-from guests import IP, FullCache, LabGuest, Postgres
+from guests import IP, LabGuest, Postgres
 from peers import ALL, Quickmig, VirtualDomainSnapshot
 
 LUNS = ("live", "direct")
@@ -23,8 +23,6 @@ CASES = {
     "m300_d0": (LabGuest(fill=300), None,
                 (*SHORT, *LUNS, *FILES, "files_defaults")),
     "m300_d50": (LabGuest(fill=300, dirty=50), None, (*SHORT, *LUNS)),
-    "cache_1gbit": (FullCache(), "1gbit",
-                    ("virtualdomain_live", *LONG, *LUNS)),
     "m3500_d0": (LabGuest(memory=4096, fill=3500), None,
                  (*LONG, "live", *FILES)),
     "busy": (LabGuest(fill=500, dirty=120), "500mbit",

@@ -34,12 +34,6 @@ def summarize_moves(samples):
             for case, peers in samples.items()}
 
 
-def summarize_drains(samples):
-    return {peer: with_worst([{**r, "pause_ms": max(r["pause_ms"])}
-                              for r in rounds], ("total_ms", "pause_ms"))
-            for peer, rounds in samples.items()}
-
-
 def summarize_failover(samples):
     keys = ("detect_ms", "fence_ms", "start_ms", "boot_ms", "total_ms")
     return {peer: medians(rounds, keys) for peer, rounds in samples.items()}
@@ -113,13 +107,6 @@ def move_table(moves):
     return table(rows)
 
 
-def drain_table(peers):
-    return table([("standby, median (worst)", "longest downtime ms",
-                   "total ms", "total ÷ peer")] + [
-        (peer, both(m, "pause_ms"), both(m, "total_ms"),
-         to_best(peers, peer, "total_ms")) for peer, m in peers.items()])
-
-
 def failover_table(failover):
     keys = ("detect_ms", "fence_ms", "start_ms", "boot_ms", "total_ms")
     return table([("failover", *keys)] + [
@@ -133,8 +120,6 @@ def text(result):
         parts.append(move_table(result["move"]))
     if result.get("failover"):
         parts.append(failover_table(result["failover"]))
-    if result.get("drain"):
-        parts.append(drain_table(result["drain"]))
     found = ratios(result)
     if found:
         parts.append(table([("", "ratio"), *found]))
