@@ -7,8 +7,7 @@
  * How the chunks of a saved state are compressed.
  */
 
-/* All but AUTO are part of the format; that is the writer's: each chunk as it
- * pays. */
+/* All but AUTO are part of the format.  That is zstd at a level that adapts. */
 typedef enum {
     QM_CODEC_NONE = 0,
     QM_CODEC_LZ4 = 1,

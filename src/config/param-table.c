@@ -45,6 +45,7 @@ static const qm_parameter parameters[] = {
      .unique = true,
      .reloadable = true,
      .applies = "cold boot",
+     .if_invalid = "the file is ignored",
      .shortdesc = "file with the VM's domain XML",
      .longdesc =
          "The absolute path of the VM's libvirt domain XML. The first start "
@@ -295,10 +296,12 @@ static const qm_parameter parameters[] = {
      .reloadable = true,
      .shortdesc = "compression of the saved state",
      .longdesc =
-         "Whether to compress the saved state. auto: each save measures "
-         "whether LZ4 makes it faster, and logs the decision. lz4: always "
-         "compress. zstd: always compress, to a smaller size and with more CPU "
-         "time. none: never compress.",
+         "How to compress the saved state. auto: with zstd, at a level that "
+         "follows the speed of the storage and the free CPU time, or not at "
+         "all if that is faster. zstd: always, at level 1. lz4: always, with "
+         "less CPU time and to a larger size. none: never. With auto or zstd, "
+         "a direct migration with several migration_channels uses zstd, too, "
+         "if both nodes have libvirt 9.4 or later.",
      ENUM(compress, QM_CODEC_AUTO, QM_CODEC_NONE, QM_CODEC_LZ4, QM_CODEC_ZSTD)},
     {.name = "threads",
      .default_value = "0",

@@ -11,6 +11,7 @@
 #include "base/mounts.h"
 #include "base/runtime.h"
 #include "engine.h"
+#include "engine/state/copy-scheduler.h"
 #include "hints/hints.h"
 #include "image/image.h"
 #include "virt/live.h"
@@ -52,11 +53,11 @@ typedef enum {
 /* A save: of a stop, of protect, or of a migration's source. */
 typedef struct {
     qm_stop_cause cause;
-    bool flushed; /* the guest's file systems, just before its pause */
-    bool frozen;  /* they may still be: its agent has not confirmed the thaw */
+    bool frozen;        /* the guest's agent has not confirmed the thaw */
     bool fingerprinted; /* this process has seen the disks at the commit */
     qm_copy copy;
     qm_live *live;            /* while the guest runs; NULL: none */
+    qm_ticket *ticket;        /* until the guest runs again; NULL: none */
     qm_image_writer *written; /* of the last save; NULL: none */
     uint64_t failed_bytes;    /* written by the last save that failed */
     struct {
@@ -83,8 +84,7 @@ typedef struct {
     const qm_transport *transport; /* NULL: the vault */
     qm_link *link;                 /* of a direct migration; NULL: none */
     int64_t source_ahead; /* a worker's: the offset of its source's clock */
-    int64_t asked_at;     /* a pre-copy, to finish; 0: not yet */
-    qm_lock *switchover;  /* this node's, while it has it */
+    bool asked;           /* a pre-copy, to finish */
 } qm_migration_state;
 
 /* A start: a boot or a restore. */

@@ -168,6 +168,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/vault/save-start.c \
 	src/engine/migrate/vault/save-start.h \
 	src/engine/migrate/vault/save-stream.c \
+	src/engine/migrate/vault/save-window.c \
+	src/engine/migrate/vault/save-window.h \
 	src/engine/migrate/vault/transport-vault.c \
 	src/engine/outage/libvirt-outage.c \
 	src/engine/outage/libvirt-outage.h \
@@ -198,6 +200,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/state/disk-journal.h \
 	src/engine/state/found-guest.c \
 	src/engine/state/found-guest.h \
+	src/engine/state/copy-scheduler.c \
+	src/engine/state/copy-scheduler.h \
 	src/engine/state/queue.c \
 	src/engine/state/queue.h \
 	src/engine/state/stop-request.c \

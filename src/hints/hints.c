@@ -14,7 +14,7 @@
  * come to where that one last said to be.  Each message lets corosync's token
  * go around dozens of times, at real-time priority, on all nodes of the
  * cluster: sixty a second took a quarter of two processors. */
-#define TELL_PEOPLE (500 * QM_MS)
+#define TELL_PEOPLE QM_S
 
 #define CLOCK_SAMPLES 4
 #define CLOCK_PRECISE (2 * QM_MS)

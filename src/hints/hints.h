@@ -38,7 +38,7 @@ void qm__hints_phase(qm_hints *h, qm_phase phase, const char *text);
 /* A new phase, told with the next message: while a guest is paused each one
  * would take the processors away. */
 void qm__hints_soon(qm_hints *h, qm_phase phase);
-/* Tells when it is time to: twice a second; a target also when it has come to
+/* Tells when it is time to: once a second; a target also when it has come to
  * where its source said to be. */
 void qm__hints_progress(qm_hints *h);
 

@@ -8,6 +8,7 @@
 #define STEP_SHARE 8
 #define STEP_MIN   (UINT64_C(4) << 20) /* bytes */
 #define STEP_MAX   (UINT64_C(128) << 20)
+#define MARKS      2 /* a second, at most: each takes two messages */
 #define LAST       (UINT64_C(8) << 20) /* with so many left it is awaited */
 #define TAIL_SHARE 4 /* after that, of what is copied in a second */
 #define TAIL_MIN   (UINT64_C(1) << 20)
@@ -16,28 +17,29 @@
 
 /* How much will be left at the next mark? */
 static uint64_t
-after(uint64_t left)
+after(const qm_pace *p, uint64_t left)
 {
-    uint64_t step = CLAMP(left / STEP_SHARE, STEP_MIN, STEP_MAX);
+    uint64_t step =
+        MAX(CLAMP(left / STEP_SHARE, STEP_MIN, STEP_MAX), p->raw_rate / MARKS);
 
-    return left <= LAST ? 0 : MAX(left - step, LAST);
+    return left <= LAST ? 0 : left - MIN(step, left - LAST);
 }
 
 void
-qm__pace_look(qm_pace *p, uint64_t left, uint64_t written)
+qm__pace_look(qm_pace *p, uint64_t left, uint64_t raw)
 {
     if (left == p->left)
         return;
-    if (left > p->left) /* a new pass */
-        p->next_mark = after(left);
+    if (left > p->left || p->left == UINT64_MAX) /* a new pass */
+        p->next_mark = after(p, left);
     p->left = left;
-    p->left_at = written;
+    p->left_at = raw;
 }
 
 uint64_t
-qm__pace_left(const qm_pace *p, uint64_t written)
+qm__pace_left(const qm_pace *p, uint64_t raw)
 {
-    uint64_t since = written - p->left_at;
+    uint64_t since = p->left != UINT64_MAX ? raw - p->left_at : 0;
 
     return p->left > since ? p->left - since : 0;
 }
@@ -60,7 +62,7 @@ set_mark(qm_pace *p, const qm_pace_sample *s)
 {
     p->mark = s->landed;
     p->stays = p->next_mark == LAST && !s->slow;
-    p->next_mark = after(qm__pace_left(p, s->written));
+    p->next_mark = after(p, qm__pace_left(p, s->raw));
 }
 
 /* After the last regular mark the guest may be paused at any moment, but short
@@ -78,7 +80,7 @@ is_due(const qm_pace *p, const qm_pace_sample *s)
 {
     if (p->next_mark == 0)
         return s->landed >= p->mark + tail_step(s);
-    return qm__pace_left(p, s->written) <= p->next_mark;
+    return qm__pace_left(p, s->raw) <= p->next_mark;
 }
 
 /* The target has come to the last mark. */

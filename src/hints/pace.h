@@ -24,10 +24,11 @@
 
 /* Zeroed. */
 typedef struct {
-    uint64_t left;    /* bytes, as QEMU said last, */
-    uint64_t left_at; /* when so many were written */
-    bool warm;        /* the target's QEMU takes what comes */
-    uint64_t mark;    /* bytes written: where the target is awaited; 0: none */
+    uint64_t left;     /* bytes, as QEMU said last, */
+    uint64_t left_at;  /* when so many had come from it */
+    uint64_t raw_rate; /* bytes/s that come from it; 0: unknown */
+    bool warm;         /* the target's QEMU takes what comes */
+    uint64_t mark;     /* bytes written: where the target is awaited; 0: none */
     uint64_t next_mark; /* bytes left, when the next is set; 0: no more */
     bool stays;         /* until it has come there */
 } qm_pace;
@@ -38,6 +39,7 @@ typedef struct {
     uint64_t followed; /* bytes that the target has taken, as it said last */
     bool slow;         /* QEMU was told to copy slowly */
     uint64_t rate;     /* bytes/s; 0: unknown */
+    uint64_t raw;      /* written, before compression */
 } qm_pace_sample;
 
 typedef enum {
@@ -46,10 +48,11 @@ typedef enum {
     QM_PACE_COLD, /* wait: its QEMU has not started */
 } qm_pace_verdict;
 
-/* QEMU said that @left bytes were left, when @written were written. */
-void qm__pace_look(qm_pace *p, uint64_t left, uint64_t written);
+/* QEMU said that @left bytes were left, when @raw had come from it; UINT64_MAX:
+ * not known yet. */
+void qm__pace_look(qm_pace *p, uint64_t left, uint64_t raw);
 /* Bytes left by now, at most. */
-uint64_t qm__pace_left(const qm_pace *p, uint64_t written);
+uint64_t qm__pace_left(const qm_pace *p, uint64_t raw);
 /* Of a target that follows.  @ret_mark: there is a new one, for it to hear. */
 qm_pace_verdict qm__pace(qm_pace *p, const qm_pace_sample *s, bool *ret_mark);
 /* Its QEMU has not started yet. */

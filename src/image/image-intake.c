@@ -39,6 +39,7 @@ struct qm_intake {
     bool taking; /* somebody has the turn */
     bool held, ended;
     qm_codec compress;
+    int level;
     uint64_t taken, given; /* chunks, in all */
     GError *failed;
     /* the caller's, without threads */
@@ -97,6 +98,7 @@ take_free(qm_intake *in)
     p->filled = 0;
     p->ready = false;
     p->compress = in->compress;
+    p->level = in->level;
     return p;
 }
 
@@ -341,13 +343,14 @@ qm__intake_end(qm_intake *in)
 /* --- the caller ---------------------------------------------------------- */
 
 void
-qm__intake_allow(qm_intake *in, unsigned parcels, qm_codec compress)
+qm__intake_allow(qm_intake *in, unsigned parcels, qm_codec compress, int level)
 {
     g_mutex_lock(&in->crew.lock);
     if (parcels > in->allowed)
         g_cond_broadcast(&in->crew.changed);
     in->allowed = parcels;
     in->compress = compress;
+    in->level = level;
     g_mutex_unlock(&in->crew.lock);
 }
 

@@ -34,8 +34,10 @@ unsigned qm__intake_begin(qm_intake *in, const qm_intake_source *source,
 void qm__intake_end(qm_intake *in);
 
 /* Chunks in memory, at most: those that the caller has, and those that are
- * being made.  @compress: for those that are begun from now on; not AUTO. */
-void qm__intake_allow(qm_intake *in, unsigned parcels, qm_codec compress);
+ * being made.  @compress, not AUTO, and zstd's @level: for those that are begun
+ * from now on. */
+void
+qm__intake_allow(qm_intake *in, unsigned parcels, qm_codec compress, int level);
 /* Nothing more is taken from the stream, for now. */
 void qm__intake_hold(qm_intake *in, bool hold);
 /* See qm__image_writer_eager(). */

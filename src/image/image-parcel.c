@@ -11,7 +11,21 @@
 #include "base/timeouts.h"
 #include "image-parcel.h"
 
-#define ZSTD_LEVEL 1
+static void
+free_compressor(void *context)
+{
+    (void) ZSTD_freeCCtx(context); /* fails only for a static one */
+}
+
+static void
+free_decompressor(void *context)
+{
+    (void) ZSTD_freeDCtx(context); /* the same */
+}
+
+/* A new context for each chunk would cost a megabyte of page faults. */
+static GPrivate compressor = G_PRIVATE_INIT(free_compressor);
+static GPrivate decompressor = G_PRIVATE_INIT(free_decompressor);
 
 qm_parcel *
 qm__parcel_new(uint32_t room)
@@ -50,7 +64,12 @@ compress(const qm_parcel *p, uint8_t *out, uint32_t room)
     if (p->compress == QM_CODEC_LZ4)
         return (uint32_t) LZ4_compress_default(
             (const char *) p->raw, (char *) out, (int) p->filled, (int) room);
-    n = ZSTD_compress(out, room, p->raw, p->filled, ZSTD_LEVEL);
+    if (g_private_get(&compressor) == NULL)
+        g_private_set(&compressor, ZSTD_createCCtx());
+    if (g_private_get(&compressor) == NULL)
+        return 0;
+    n = ZSTD_compressCCtx(g_private_get(&compressor), out, room, p->raw,
+                          p->filled, p->level);
     return ZSTD_isError(n) ? 0 : (uint32_t) n;
 }
 
@@ -124,6 +143,16 @@ qm__chunk_is_whole(const qm_chunk *c, const uint8_t *payload)
     return qm__crc32c(0, payload, c->stored_length) == c->payload_crc;
 }
 
+static ZSTD_DCtx *
+need_decompressor(void)
+{
+    if (g_private_get(&decompressor) == NULL)
+        g_private_set(&decompressor, ZSTD_createDCtx());
+    if (g_private_get(&decompressor) == NULL) /* that is no damage */
+        g_error("out of memory");
+    return g_private_get(&decompressor);
+}
+
 /* Decompresses into room->raw. */
 static bool
 decode(const qm_chunk *c, const uint8_t *payload, qm_unpack_room *room)
@@ -133,8 +162,9 @@ decode(const qm_chunk *c, const uint8_t *payload, qm_unpack_room *room)
     if (room->raw == NULL)
         room->raw = g_malloc(QM_CHUNK_PAYLOAD);
     if (c->codec == QM_CODEC_ZSTD)
-        return ZSTD_decompress(room->raw, QM_CHUNK_PAYLOAD, payload,
-                               c->stored_length) == c->raw_length;
+        return ZSTD_decompressDCtx(need_decompressor(), room->raw,
+                                   QM_CHUNK_PAYLOAD, payload,
+                                   c->stored_length) == c->raw_length;
     n = LZ4_decompress_safe((const char *) payload, (char *) room->raw,
                             (int) c->stored_length, QM_CHUNK_PAYLOAD);
     return n >= 0 && (uint32_t) n == c->raw_length;

@@ -18,6 +18,7 @@ struct qm_parcel {
     uint32_t room;     /* bytes of payload */
     uint32_t filled;   /* of them, before compression */
     qm_codec compress; /* not NONE: payload is in raw, not in block */
+    int level;         /* of zstd */
     qm_chunk chunk;    /* image id, sequence, flags …: the caller's */
     uint32_t span;     /* bytes of block, when it is packed */
     int64_t took;      /* µs to compress it */

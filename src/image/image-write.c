@@ -23,6 +23,7 @@
 #define BOUND_MS       5  /* how often the bound is, while it holds us back */
 #define FLUSH_EVERY    (64 * 1024 * 1024) /* bytes */
 #define IN_FLIGHT_MAX  64
+#define ZSTD_LEVEL     1 /* where it does not adapt */
 
 struct qm_image_writer {
     qm_store *store;
@@ -47,14 +48,12 @@ struct qm_image_writer {
     qm_image_bound bound; /* NULL: none */
     void *bound_opaque;
     int wake_fd;
-    int64_t idle;                  /* µs held back, and not by the storage */
+    unsigned window;               /* chunks, beside other copies; 0: any */
     uint64_t flush_every, flushed; /* bytes */
     bool flushing;                 /* beside the copy */
-    /* codec AUTO */
     qm_codec_choice choice;
     qm_codec_round round;
-    int64_t round_began; /* 0: not yet */
-    char *decision;      /* not told yet; NULL: none */
+    int64_t round_began;
 };
 
 /* How long it may take. */
@@ -155,7 +154,7 @@ drain(qm_image_writer *w, int64_t deadline, GError **error)
     return check_failed(w, error);
 }
 
-/* --- does compression pay? ----------------------------------------------- */
+/* --- the level of compression -------------------------------------------- */
 
 static void
 begin_round(qm_image_writer *w)
@@ -164,46 +163,24 @@ begin_round(qm_image_writer *w)
     w->round_began = qm__now();
 }
 
-/* Chunks that were begun before the last decision say nothing about it. */
+/* Neither a chunk of the last level nor a narrow window says anything about
+ * this level. */
 static void
 count_in_round(qm_image_writer *w, const qm_parcel *p)
 {
-    if (w->codec != QM_CODEC_AUTO)
-        return;
-    if ((p->compress != QM_CODEC_NONE) != qm__codec_on(&w->choice)) {
+    if (w->window != 0 || (w->codec == QM_CODEC_AUTO &&
+                           p->level != qm__codec_level(&w->choice))) {
         begin_round(w);
         return;
     }
     w->round.raw += p->chunk.raw_length;
     w->round.stored += p->chunk.stored_length;
     w->round.compressing += p->took / MAX(w->threads, 1);
-    w->round.chunks++;
-}
-
-/* Between two chunks: has a round come to its end? */
-static void
-judge_codec(qm_image_writer *w)
-{
-    char *text;
-
-    if (w->codec != QM_CODEC_AUTO || !qm__codec_due(&w->choice, &w->round))
+    if (++w->round.chunks < QM_CODEC_ROUND)
         return;
     w->round.elapsed = qm__now() - w->round_began;
-    qm__codec_judge(&w->choice, &w->round, &text);
-    if (text != NULL) {
-        g_free(w->decision);
-        w->decision = text;
-    }
+    qm__codec_judge(&w->choice, &w->round);
     begin_round(w);
-}
-
-static qm_codec
-next_codec(const qm_image_writer *w)
-{
-    if (w->codec != QM_CODEC_AUTO)
-        return w->codec;
-    return w->choice.preferred || qm__codec_on(&w->choice) ? QM_CODEC_LZ4
-                                                           : QM_CODEC_NONE;
 }
 
 /* --- chunks on their way ------------------------------------------------- */
@@ -219,8 +196,8 @@ on_written(void *opaque, const GError *error)
     while (w->on_way[i] != p)
         i++;
     w->on_way[i] = w->on_way[--w->n_on_way];
-    w->round.landed += p->span;
-    qm__depth_answer(&w->depth, p->span, qm__now());
+    if (w->window == 0)
+        qm__depth_answer(&w->depth, p->span, qm__now());
     on_done(w, error);
     qm__intake_return(w->intake, p);
 }
@@ -340,12 +317,10 @@ wait_held_back(qm_image_writer *w, bool storage, GError **error)
     if (!wait_for(w, w->wake_fd, BOUND_MS, &ready, error))
         return false;
     took = qm__now() - before;
-    if (storage) {
+    if (storage)
         w->round.waited += took;
-    } else {
-        w->idle += took;
+    else
         w->round_began += took;
-    }
     return check_failed(w, error);
 }
 
@@ -370,8 +345,15 @@ static void
 allow(qm_image_writer *w)
 {
     unsigned making = w->threads > 0 ? w->threads + 1 : 0;
+    bool adapts = w->codec == QM_CODEC_AUTO;
+    int level = adapts ? qm__codec_level(&w->choice) : ZSTD_LEVEL;
 
-    qm__intake_allow(w->intake, w->depth.depth + making, next_codec(w));
+    qm__intake_allow(w->intake,
+                     w->window != 0 ? w->window : w->depth.depth + making,
+                     !adapts      ? w->codec
+                     : level != 0 ? QM_CODEC_ZSTD
+                                  : QM_CODEC_NONE,
+                     level);
 }
 
 /* One round: waits, takes a chunk that is ready, sends it. */
@@ -384,7 +366,6 @@ pump(qm_image_writer *w, int64_t deadline, bool *ret_end, GError **error)
 
     if (is_held_back(w, &storage))
         return wait_held_back(w, storage, error);
-    judge_codec(w);
     allow(w);
     /* Behind a flush the stream goes on, but not for ever. */
     full = w->flushing && is_flush_due(w);
@@ -395,10 +376,10 @@ pump(qm_image_writer *w, int64_t deadline, bool *ret_end, GError **error)
                   pending ? 0 : LOOK_AROUND_MS, &ready, error) ||
         !check_failed(w, error))
         return false;
-    if ((ready || pending) && !qm__intake_next(w->intake, &p, ret_end, error))
-        return false;
     if (backlog)
         w->round.waited += qm__now() - before;
+    if ((ready || pending) && !qm__intake_next(w->intake, &p, ret_end, error))
+        return false;
     return p == NULL ||
            (take(w, p, error) && flush_on_the_way(w, deadline, error));
 }
@@ -440,7 +421,7 @@ qm__image_write_from(qm_image_writer *w, int fd, const void *prefix,
 
     if (!check_open(w, error))
         return false;
-    w->round_began = qm__now();
+    begin_round(w);
     allow(w);
     w->threads = qm__intake_begin(w->intake, &from, w->wanted);
     w->closed = !copy_stream(w, &l, error);
@@ -533,10 +514,9 @@ qm__image_writer_eager(qm_image_writer *w, bool eager)
 }
 
 void
-qm__image_writer_prefer_lz4(qm_image_writer *w, bool prefer)
+qm__image_writer_window(qm_image_writer *w, unsigned chunks)
 {
-    if (w->codec == QM_CODEC_AUTO)
-        qm__codec_prefer(&w->choice, prefer, &w->decision);
+    w->window = chunks;
 }
 
 void
@@ -548,10 +528,16 @@ qm__image_writer_bound(qm_image_writer *w, qm_image_bound bound, int wake_fd,
     w->bound_opaque = opaque;
 }
 
-char *
-qm__image_writer_decision(qm_image_writer *w)
+bool
+qm__image_fills_link(const qm_image_writer *w)
 {
-    return g_steal_pointer(&w->decision);
+    return w->choice.link_full;
+}
+
+uint64_t
+qm__image_raw_bytes(const qm_image_writer *w)
+{
+    return w->raw_total;
 }
 
 uint64_t
@@ -570,12 +556,6 @@ qm__image_landed(const qm_image_writer *w)
     return landed;
 }
 
-int64_t
-qm__image_idle(const qm_image_writer *w)
-{
-    return w->idle;
-}
-
 void
 qm__image_writer_free(qm_image_writer *w)
 {
@@ -592,6 +572,5 @@ qm__image_writer_free(qm_image_writer *w)
     qm__image_cipher_free(w->cipher);
     g_checksum_free(w->digest);
     g_clear_error(&w->failed);
-    g_free(w->decision);
     g_free(w);
 }

@@ -112,9 +112,6 @@ bool
 qm__image_write_from(qm_image_writer *w, int fd, const void *prefix,
                      size_t prefix_length, int64_t deadline,
                      qm_keep_going keep_going, void *opaque, GError **error);
-/* AUTO: what was decided since the last call, with figures; NULL: nothing new.
- * Caller frees. */
-char *qm__image_writer_decision(qm_image_writer *w);
 /* Makes what is there durable again and again on the way, beside the copy where
  * the store can do that, so that no more than about so many @bytes (64 MiB by
  * default) are not.  Or else hundreds of GiB would have to be at the end, in
@@ -123,8 +120,9 @@ void qm__image_writer_flush_every(qm_image_writer *w, uint64_t bytes);
 /* While @eager, a chunk is written as soon as the stream stalls, even if it is
  * not full. */
 void qm__image_writer_eager(qm_image_writer *w, bool eager);
-/* With codec AUTO: compresses even if the storage is not the bottleneck. */
-void qm__image_writer_prefer_lz4(qm_image_writer *w, bool prefer);
+/* Has at most so many @chunks in memory, and so leaves the link to other
+ * copies; 0 (default): as many as fill it. */
+void qm__image_writer_window(qm_image_writer *w, unsigned chunks);
 /* How far the log may reach for now, bytes; asked before more is taken from
  * the stream, and again when @wake_fd (-1: none) is readable.  @ret_storage
  * (true): to wait for it is to wait for the storage, as who follows does. */
@@ -136,8 +134,10 @@ bool qm__image_write_last(qm_image_writer *w, int64_t deadline, GError **error);
 uint64_t qm__image_written(const qm_image_writer *w); /* bytes of the log */
 /* The same, without what is in flight: so far a follower may read. */
 uint64_t qm__image_landed(const qm_image_writer *w);
-/* How long it was held back by what is not the storage, µs. */
-int64_t qm__image_idle(const qm_image_writer *w);
+/* Bytes of the stream, before compression. */
+uint64_t qm__image_raw_bytes(const qm_image_writer *w);
+/* Was the storage its limit, when it last had no window? */
+bool qm__image_fills_link(const qm_image_writer *w);
 
 /* --- reading --- */
 

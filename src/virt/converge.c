@@ -7,10 +7,11 @@
 #include "throttle-plan.h"
 #include "throttle.h"
 
-#define ENOUGH      10 /* a pass helps when it leaves a tenth less */
-#define VAIN_MAX    3  /* passes at the limit that do not help */
-#define OVERHEAD    64 /* one part: headers of pages and chunks */
-#define SURGE       2  /* a guest may write so many times as much as before */
+#define ENOUGH      10  /* a pass helps when it leaves a tenth less */
+#define VAIN_MAX    3   /* passes at the limit that do not help */
+#define HANDOVER_MS 100 /* flushes, commit and takeover */
+#define OVERHEAD    64  /* one part: headers of pages and chunks */
+#define SURGE       2   /* a guest may write so many times as much as before */
 #define ROOM_MARGIN (UINT64_C(16) << 20) /* bytes: devices, padding */
 #define WINDOW      (500 * QM_MS) /* over which the bandwidth is measured */
 /* Of what goes out in a second: */
@@ -170,14 +171,14 @@ qm__converge_sampled(qm_converge *c, const qm_converge_sample *s,
     return throttle(c, s, dirty_rate, goal);
 }
 
-/* The handover adds to QEMU's pause, so that gets only half of the limit as
- * long as the guest can be throttled instead. */
+/* The handover adds to QEMU's pause.  As long as the guest can be throttled
+ * instead, it gets half of the limit. */
 static unsigned
 longest_pause(const qm_converge *c)
 {
     unsigned limit = c->limits.downtime_limit_ms;
 
-    return can_throttle(c) ? limit / 2 : limit;
+    return can_throttle(c) ? limit / 2 : limit - MIN(limit / 2, HANDOVER_MS);
 }
 
 /* The first pass also waits for the destination's QEMU and for Pacemaker, and
@@ -224,7 +225,7 @@ qm__converge_first(const qm_converge_limits *limits)
     unsigned first =
         limits->first_ms != 0 ? limits->first_ms : QM_CONVERGE_FIRST_MS;
 
-    return CLAMP(limits->downtime_limit_ms, 1, first);
+    return CLAMP(limits->downtime_limit_ms / 2, 1, first);
 }
 
 /* A new pass begins: did the last one help? */

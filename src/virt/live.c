@@ -7,7 +7,9 @@
 #include "throttle-plan.h"
 #include "vm-load.h"
 
-#define LOOK_EVERY   (25 * QM_MS)
+#define LOOK_MIN     (25 * QM_MS)
+#define LOOK_MAX     (400 * QM_MS) /* each look is two calls */
+#define LOOKS_LEFT   3             /* in what remains of a pass */
 #define CALL_LIMIT   (2 * QM_S)
 #define SLOW_LOOK    (100 * QM_MS) /* when QEMU is about to pause the guest */
 #define SAMPLE_AFTER (500 * QM_MS) /* a shorter first pass needs no sample */
@@ -23,14 +25,17 @@ typedef struct {
 struct qm_live {
     qm_vm *vm;
     GThread *thread;
-    qm_converge converge;  /* the thread's */
-    sampling sampling;     /* the same */
-    uint64_t applied;      /* the same: the max_speed that QEMU has */
-    GMutex mutex;          /* for what follows */
-    qm_throttle *throttle; /* NULL: not needed yet.  The thread sets it */
+    qm_converge converge;    /* the thread's */
+    sampling sampling;       /* the same */
+    uint64_t applied;        /* the same: the max_speed that QEMU has */
+    qm_converge_sample last; /* the same */
+    int64_t interval;        /* the same: until the next look */
+    GMutex mutex;            /* for what follows */
+    qm_throttle *throttle;   /* NULL: not needed yet.  The thread sets it */
     GCond changed;
     bool end;
     bool held;     /* it only looks */
+    bool yields;   /* its speed says nothing about the link */
     bool asked;    /* for a suspend */
     uint64_t slow; /* asked for: this speed, bytes/s; 0: not */
     uint64_t max_speed;
@@ -158,7 +163,8 @@ sample(qm_live *live, qm_converge_sample *s)
     uint64_t rate;
 
     if (s->iteration > 1 || s->elapsed < SAMPLE_AFTER || s->now < p->due ||
-        live->converge.limits.once || !need_throttle(live))
+        live->converge.bandwidth == 0 || live->converge.limits.once ||
+        !need_throttle(live))
         return;
     if (p->seconds > 0) {
         if (!qm__vm_sample_result(live->vm, deadline, &rate, &error)) {
@@ -239,13 +245,27 @@ steer(qm_live *live, qm_converge_sample *s)
     }
 }
 
+/* Empty memory is passed faster than it could be sent. */
+static void
+plan_next_look(qm_live *live, const qm_converge_sample *s)
+{
+    const qm_converge_sample *last = &live->last;
+    double left = (double) qm__converge_pause(s) * QM_MS;
+
+    if (s->remaining < last->remaining)
+        left = MIN(left, (double) (s->now - last->now) * (double) s->remaining /
+                             (double) (last->remaining - s->remaining));
+    live->interval = (int64_t) CLAMP(left / LOOKS_LEFT, LOOK_MIN, LOOK_MAX);
+    live->last = *s;
+}
+
 static void
 look(qm_live *live)
 {
     g_autoptr(GError) ignored = NULL; /* the stream tells what is wrong */
     qm_vm_progress p;
     qm_converge_sample s = {0};
-    bool over, held;
+    bool over, held, yields;
 
     if (!qm__vm_progress(live->vm, qm__deadline_in(CALL_LIMIT), &p, &ignored) ||
         !p.active)
@@ -271,6 +291,7 @@ look(qm_live *live)
     over = live->view.suspended_at != 0 || live->view.given_up != NULL ||
            live->end;
     held = live->held;
+    yields = live->yields;
     live->converge.limits.max_speed =
         live->converge.unlimited ? 0 : live->max_speed;
     g_mutex_unlock(&live->mutex);
@@ -279,21 +300,36 @@ look(qm_live *live)
     /* Before the first pages are out nothing can be said. */
     if (over || p.total == 0)
         return;
-    qm__converge_measure(&live->converge, &s);
-    sample(live, &s);
+    plan_next_look(live, &s);
+    if (yields) {
+        live->converge.window_began = 0;
+    } else {
+        qm__converge_measure(&live->converge, &s);
+        sample(live, &s);
+    }
     if (!held)
         steer(live, &s);
 }
 
-/* Waits until @until, the end, or until something is asked for.  Under the
- * mutex. */
+static int64_t
+interval_of(const qm_live *live)
+{
+    if (live->yields)
+        return LOOK_MAX;
+    return MAX(live->interval,
+               live->converge.speed != 0 ? SLOW_LOOK : LOOK_MIN);
+}
+
+/* Waits for the look after the one at @from, for the end, or until something is
+ * asked for.  Under the mutex. */
 static void
-nap(qm_live *live, gint64 until)
+nap(qm_live *live, gint64 from)
 {
     bool asked = live->asked;
 
     while (!live->end && live->asked == asked && live->slow == 0 &&
-           g_cond_wait_until(&live->changed, &live->mutex, until))
+           g_cond_wait_until(&live->changed, &live->mutex,
+                             from + interval_of(live)))
         ;
 }
 
@@ -341,7 +377,7 @@ live_thread(void *data)
         if (!suspend_if_asked(live) && !slow_down_if_asked(live) && !quiet)
             look(live);
         g_mutex_lock(&live->mutex);
-        nap(live, from + (live->converge.speed != 0 ? SLOW_LOOK : LOOK_EVERY));
+        nap(live, from);
     }
     g_mutex_unlock(&live->mutex);
     return NULL;
@@ -403,6 +439,16 @@ qm__live_hold(qm_live *live, bool held)
 {
     g_mutex_lock(&live->mutex);
     live->held = held;
+    g_mutex_unlock(&live->mutex);
+}
+
+void
+qm__live_yield(qm_live *live, bool yields)
+{
+    g_mutex_lock(&live->mutex);
+    if (live->yields && !yields)
+        g_cond_signal(&live->changed);
+    live->yields = yields;
     g_mutex_unlock(&live->mutex);
 }
 

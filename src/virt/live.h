@@ -38,6 +38,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_live, qm__live_free)
 /* How many bytes the vault has left. */
 void qm__live_set_room(qm_live *live, uint64_t bytes);
 void qm__live_hold(qm_live *live, bool held);
+/* While the copy @yields to others, or waits, its bandwidth is not measured. */
+void qm__live_yield(qm_live *live, bool yields);
 /* Suspends the guest as soon as may be; the stream must go on meanwhile: QEMU
  * does not answer while its copying waits for a reader. */
 void qm__live_suspend(qm_live *live);

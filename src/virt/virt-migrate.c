@@ -25,6 +25,7 @@
 
 #define ABORT_AT_MOST  (2 * QM_S)
 #define LISTEN_AT_MOST (5 * QM_S)
+#define ZSTD_SINCE     9004000              /* libvirt 9.4 */
 #define TLS_LIMIT      (UINT64_C(28) << 30) /* bytes */
 
 struct qm_virt_migration {
@@ -172,6 +173,15 @@ qm__virt_migration_free(qm_virt_migration *m)
 
 /* --- libvirt's call ------------------------------------------------------ */
 
+bool
+qm__virt_has_zstd(virConnectPtr conn)
+{
+    unsigned long version;
+
+    return virConnectGetLibVersion(conn, &version) == 0 &&
+           version >= ZSTD_SINCE;
+}
+
 /* Never VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES.  If such a mirror is
  * cancelled or fails during a write of the guest, QEMU (7.2, and unchanged in
  * 10) uses freed memory and crashes, here at the source.
@@ -185,6 +195,7 @@ flags_of(const qm_migrate_options *o)
            (o->persistent_xml != NULL ? VIR_MIGRATE_PERSIST_DEST : 0) |
            (o->copy_disks ? VIR_MIGRATE_NON_SHARED_DISK : VIR_MIGRATE_UNSAFE) |
            (o->tls ? VIR_MIGRATE_TLS : 0) |
+           (o->zstd ? VIR_MIGRATE_COMPRESSED : 0) |
            (o->channels > 0 ? VIR_MIGRATE_PARALLEL : 0);
 }
 
@@ -196,6 +207,7 @@ add_params(qm_virt_migration *m, const qm_migrate_options *o)
         {VIR_MIGRATE_PARAM_PERSIST_XML, o->persistent_xml},
         {VIR_MIGRATE_PARAM_URI, o->uri},
         {VIR_MIGRATE_PARAM_DISKS_URI, o->disks_uri},
+        {VIR_MIGRATE_PARAM_COMPRESSION, o->zstd ? "zstd" : NULL},
     };
     int max = 0;
 

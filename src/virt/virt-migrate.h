@@ -21,6 +21,7 @@ typedef struct {
     bool live;
     bool tls;
     unsigned channels; /* parallel connections; 0: a single stream */
+    bool zstd;         /* needs channels */
     bool source_here;  /* the source's QEMU is a process of this host */
     bool leaves_early; /* … and has left once libvirt is bound to end it */
 } qm_migrate_options;
@@ -56,6 +57,9 @@ void qm__virt_migration_abort(qm_virt_migration *m, bool lost);
  * caller aborts one that has sent so much. */
 bool qm__virt_migration_may_send(const qm_migrate_options *options,
                                  uint64_t bytes, GError **error);
+/* Can this libvirt compress a migration with zstd?  Calls it without a
+ * deadline. */
+bool qm__virt_has_zstd(virConnectPtr conn);
 /* What a migration of @domain is expected to send, bytes; 0: unknown.  Calls
  * libvirt without a deadline. */
 uint64_t qm__virt_resident_memory(virDomainPtr domain);

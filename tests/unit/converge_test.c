@@ -43,7 +43,7 @@ test_begins_with_a_short_pause(void **state)
     assert_int_equal(qm__converge(&c, &s, &why), QM_CONVERGE_WAIT);
     c = fresh(5);
     assert_int_equal(qm__converge(&c, &s, &why), QM_CONVERGE_ALLOW);
-    assert_int_equal(c.downtime_ms, 5);
+    assert_int_equal(c.downtime_ms, 2);
     c = fresh(300);
     c.limits.first_ms = 3;
     assert_int_equal(qm__converge(&c, &s, &why), QM_CONVERGE_ALLOW);
@@ -66,11 +66,11 @@ test_converging_is_left_alone(void **state)
     assert_int_equal(c.downtime_ms, 20);
 }
 
-/* 20, 40, 80, 160, 300; then three passes in vain. */
+/* The handover gets 100 of the 300 ms.  Then three passes in vain. */
 static void
 test_never_converging_is_suspended(void **state)
 {
-    static const unsigned steps[] = {20, 40, 80, 160, 300};
+    static const unsigned steps[] = {20, 40, 80, 160, 200};
     qm_converge c = fresh(300);
     const char *why;
     unsigned raised = 0, pass = 0;

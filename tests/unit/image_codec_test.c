@@ -1,152 +1,107 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * When compression pays: slow and fast storage, memory that compresses and
- * memory that does not, a slow processor; and that it is looked at again.
+ * The level of compression on links and CPUs of different speeds.
  */
 #include "config.h"
-#include <string.h>
 #include "unit.h"
 #include "image/image-codec.h"
 #include "base/timeouts.h"
 
-#define MB UINT64_C(1000000)
+#define MB 1e6
 
-/* @link, @lz4: MB/s; @ratio: per cent. */
 typedef struct {
-    uint64_t link, lz4, ratio;
-    bool bound; /* the storage is what it waits for */
-} world;
+    double link; /* MB/s */
+    double cpus; /* that compress */
+    bool random; /* the memory does not compress */
+} host;
 
-static qm_codec_round
-run_round(const qm_codec_choice *c, const world *w)
+/* zstd on a Debian guest's memory. */
+static const struct {
+    int level;
+    double speed, ratio; /* MB/s on one CPU */
+} zstd[] = {{0, 1e9, 1},    {-7, 700, 0.46}, {-3, 566, 0.40}, {1, 364, 0.31},
+            {2, 250, 0.30}, {3, 160, 0.29},  {6, 70, 0.27}};
+
+/* Returns MB/s. */
+static double
+run_round(qm_codec_choice *c, const host *h)
 {
-    qm_codec_round r = {0};
+    size_t i = 0;
+    double stored, cpu, link;
 
-    while (!qm__codec_due(c, &r)) {
-        uint64_t stored = qm__codec_on(c) ? MB * w->ratio / 100 : MB;
-        int64_t cpu = qm__codec_on(c) ? (int64_t) (QM_S / (int64_t) w->lz4) : 0;
-        int64_t link = (int64_t) (stored / w->link);
-
-        r.chunks++;
-        r.raw += MB;
-        r.stored += stored;
-        r.landed += stored;
-        r.compressing += cpu;
-        r.elapsed += MAX(link, cpu);
-        r.waited += w->bound ? MAX(link - cpu, 0) : 0;
-        assert_true(r.chunks < 1000);
-    }
-    return r;
+    while (zstd[i].level != qm__codec_level(c))
+        i++;
+    stored = h->random ? 1 : zstd[i].ratio;
+    cpu = 1 / (zstd[i].speed * h->cpus);
+    link = stored / h->link;
+    qm__codec_judge(
+        c, &(qm_codec_round){.raw = (uint64_t) MB,
+                             .stored = (uint64_t) (stored * MB),
+                             .elapsed = (int64_t) (MAX(cpu, link) * QM_S),
+                             .waited = (int64_t) (MAX(link - cpu, 0) * QM_S),
+                             .compressing = (int64_t) (cpu * QM_S)});
+    return 1 / MAX(cpu, link);
 }
 
-/* What is decided after @rounds of them; @ret_told: how often it was said. */
-static bool
-decide(qm_codec_choice *c, const world *w, int rounds, int *ret_told)
+static double
+mean_speed(qm_codec_choice *c, const host *h, int rounds)
 {
-    *ret_told = 0;
-    for (int i = 0; i < rounds; i++) {
-        qm_codec_round r = run_round(c, w);
-        char *text;
+    double time = 0;
 
-        qm__codec_judge(c, &r, &text);
-        *ret_told += text != NULL;
-        g_free(text);
-    }
-    return qm__codec_on(c);
+    for (int i = 0; i < rounds; i++)
+        time += 1 / run_round(c, h);
+    return rounds / time;
 }
 
-static void
-test_slow_storage_and_soft_memory(void **state)
+static double
+best_speed(const host *h)
 {
-    qm_codec_choice c = {0};
-    const world w = {.link = 110, .lz4 = 600, .ratio = 40, .bound = true};
-    int told;
+    double best = 0;
 
-    assert_true(decide(&c, &w, 2, &told));
-    assert_int_equal(told, 1);
-    assert_true(decide(&c, &w, 10, &told));
-    assert_int_equal(told, 0); /* nothing new */
-}
-
-static void
-test_memory_that_does_not_compress(void **state)
-{
-    qm_codec_choice c = {0};
-    const world w = {.link = 110, .lz4 = 600, .ratio = 100, .bound = true};
-    int told;
-
-    assert_false(decide(&c, &w, 2, &told));
-    assert_int_equal(told, 1);
+    for (size_t i = 0; i < G_N_ELEMENTS(zstd); i++)
+        best = MAX(best, MIN(zstd[i].speed * h->cpus,
+                             h->link / (h->random ? 1 : zstd[i].ratio)));
+    return best;
 }
 
 static void
-test_fast_storage(void **state)
+is_near_the_best_level_everywhere(void **state)
 {
-    qm_codec_choice c = {0};
-    const world w = {.link = 1200, .lz4 = 600, .ratio = 40, .bound = true};
-    const world idle = {.link = 1200, .lz4 = 600, .ratio = 40, .bound = false};
-    int told;
+    for (double link = 5; link < 5000; link *= 1.5)
+        for (double cpus = 0.25; cpus <= 8; cpus *= 2)
+            for (int random = 0; random <= 1; random++) {
+                const host h = {link, cpus, random};
+                qm_codec_choice c = {0};
+                double speed = mean_speed(&c, &h, 200);
 
-    assert_false(decide(&c, &w, 2, &told));
-    memset(&c, 0, sizeof c);
-    assert_false(decide(&c, &idle, 1, &told));
-    assert_int_equal(told, 1);
+                if (speed < 0.75 * best_speed(&h))
+                    fail_msg("%.0f MB/s, %.2f CPUs: %.0f, not %.0f MB/s", link,
+                             cpus, speed, best_speed(&h));
+            }
 }
 
 static void
-test_slow_processor(void **state)
+follows_link_and_memory(void **state)
 {
     qm_codec_choice c = {0};
-    const world w = {.link = 110, .lz4 = 115, .ratio = 40, .bound = true};
-    int told;
 
-    assert_false(decide(&c, &w, 2, &told));
-}
-
-/* The first megabytes tell little about the rest. */
-static void
-test_changes_its_mind(void **state)
-{
-    qm_codec_choice c = {0};
-    const world hard = {.link = 110, .lz4 = 600, .ratio = 100, .bound = true};
-    const world soft = {.link = 110, .lz4 = 600, .ratio = 30, .bound = true};
-    int told;
-
-    assert_false(decide(&c, &hard, 2, &told));
-    assert_true(decide(&c, &soft, 2, &told));
-    assert_int_equal(told, 1);
-    assert_false(decide(&c, &hard, 1, &told));
-    assert_int_equal(told, 1);
-}
-
-static void
-test_override_is_logged_once(void **state)
-{
-    qm_codec_choice c = {0};
-    char *text = NULL;
-
-    qm__codec_prefer(&c, false, &text);
-    assert_null(text);
-    qm__codec_prefer(&c, true, &text);
-    assert_true(c.preferred);
-    assert_non_null(text);
-    g_clear_pointer(&text, g_free);
-    qm__codec_prefer(&c, false, &text);
-    qm__codec_prefer(&c, true, &text);
-    assert_null(text);
+    assert_int_equal(qm__codec_level(&c), 1);
+    (void) mean_speed(&c, &(host){5, 1, false}, 10);
+    assert_int_equal(qm__codec_level(&c), 6);
+    assert_true(c.link_full);
+    (void) mean_speed(&c, &(host){1e5, 1, true}, 1);
+    assert_int_equal(qm__codec_level(&c), 0);
+    (void) mean_speed(&c, &(host){50, 1, false}, 10);
+    assert_in_range(qm__codec_level(&c), 1, 2);
 }
 
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_slow_storage_and_soft_memory),
-        cmocka_unit_test(test_memory_that_does_not_compress),
-        cmocka_unit_test(test_fast_storage),
-        cmocka_unit_test(test_slow_processor),
-        cmocka_unit_test(test_changes_its_mind),
-        cmocka_unit_test(test_override_is_logged_once),
+        cmocka_unit_test(is_near_the_best_level_everywhere),
+        cmocka_unit_test(follows_link_and_memory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

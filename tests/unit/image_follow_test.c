@@ -402,23 +402,21 @@ held_back(void *opaque, bool *ret_storage)
     return qm__passed(h->until) ? UINT64_MAX : 0;
 }
 
-/* What is decided after a wait that outweighs the writing. */
-static char *
-decision_after(bool storage)
+/* After a wait that outweighs the writing of one round. */
+static bool
+fills_link_after(bool storage)
 {
-    const size_t length = 36 * MIB;
+    const size_t length = 20 * MIB;
     g_autoptr(fake_store) f = fake_store_new(40 * MIB, MIB);
     g_autofree uint8_t *data = stream_new(length, STREAM_SOFT);
     g_autoptr(qm_image_writer) w =
-        qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_AUTO);
+        qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_NONE);
     hold h = {w, storage, 0, qm__now()};
 
     qm__image_writer_bound(w, held_back, -1, &h);
     write_part(w, data, length);
     assert_true(h.until != 0 && qm__passed(h.until));
-    assert_true(storage ? qm__image_idle(w) == 0
-                        : qm__image_idle(w) >= 250 * QM_MS);
-    return qm__image_writer_decision(w);
+    return qm__image_fills_link(w);
 }
 
 /* A target that is not ready says nothing of the storage; one that is slow to
@@ -426,13 +424,8 @@ decision_after(bool storage)
 static void
 waiting_counts_where_it_is_for_the_storage(void **state)
 {
-    g_autofree char *slow = decision_after(true);
-    g_autofree char *not_ready = decision_after(false);
-
-    assert_non_null(slow);
-    assert_non_null(not_ready);
-    assert_non_null(strstr(slow, "lz4: the storage writes"));
-    assert_non_null(strstr(not_ready, "is not the bottleneck"));
+    assert_true(fills_link_after(true));
+    assert_false(fills_link_after(false));
 }
 
 static const qm_store_ops *fast_ops;
@@ -465,7 +458,7 @@ slow_flush(qm_store *s, int64_t deadline, GError **error)
 }
 
 static void
-slow_storage_turns_compression_on(void **state)
+slow_storage_fills_the_link(void **state)
 {
     const size_t length = 36 * MIB;
     g_autofree uint8_t *data = stream_new(length, STREAM_SOFT);
@@ -474,8 +467,7 @@ slow_storage_turns_compression_on(void **state)
         g_autoptr(fake_store) f = fake_store_new(40 * MIB, MIB);
         qm_store_ops ops = *(fast_ops = f->base.ops);
         g_autoptr(qm_image_writer) w =
-            qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_AUTO);
-        g_autofree char *decision = NULL;
+            qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_NONE);
 
         ops.service = slow_service;
         ops.flush = slow_flush;
@@ -487,8 +479,7 @@ slow_storage_turns_compression_on(void **state)
         qm__set_clock(link_clock);
         write_part(w, data, length);
         qm__set_clock(NULL);
-        decision = qm__image_writer_decision(w);
-        assert_true(decision != NULL && g_str_has_prefix(decision, "lz4: "));
+        assert_true(qm__image_fills_link(w));
     }
 }
 
@@ -531,7 +522,7 @@ main(void)
         cmocka_unit_test(answers_taken_elsewhere_are_not_awaited),
         cmocka_unit_test(eager_writer_keeps_nothing_back),
         cmocka_unit_test(waiting_counts_where_it_is_for_the_storage),
-        cmocka_unit_test(slow_storage_turns_compression_on),
+        cmocka_unit_test(slow_storage_fills_the_link),
         cmocka_unit_test(signals_do_no_harm),
     };
 

@@ -368,7 +368,7 @@ full_chunks_are_read_whole(void **state)
 }
 
 static uint64_t
-stored_size(qm_codec codec, bool prefer_lz4)
+stored_size(qm_codec codec, unsigned window)
 {
     g_autoptr(fake_store) f = fake_store_new(4 * MIB, MIB);
     g_autofree uint8_t *data = stream_new(2 * MIB, STREAM_SOFT);
@@ -377,7 +377,7 @@ stored_size(qm_codec codec, bool prefer_lz4)
     int fd = stream_fd(data, 2 * MIB);
 
     qm__image_writer_threads(w, image_threads);
-    qm__image_writer_prefer_lz4(w, prefer_lz4);
+    qm__image_writer_window(w, window);
     CHECK_OK(qm__image_write_from(w, fd, NULL, 0, SOON, NULL, NULL, &err));
     CHECK_OK(qm__image_write_last(w, SOON, &err));
     assert_int_equal(close(fd), 0);
@@ -386,11 +386,11 @@ stored_size(qm_codec codec, bool prefer_lz4)
 }
 
 static void
-preference_overrides_only_auto(void **state)
+auto_compresses_in_any_window(void **state)
 {
-    assert_true(stored_size(QM_CODEC_AUTO, true) < MIB);
-    assert_true(stored_size(QM_CODEC_AUTO, false) > 2 * MIB);
-    assert_true(stored_size(QM_CODEC_NONE, true) > 2 * MIB);
+    assert_true(stored_size(QM_CODEC_AUTO, 0) < MIB);
+    assert_true(stored_size(QM_CODEC_AUTO, 1) < MIB);
+    assert_true(stored_size(QM_CODEC_NONE, 1) > 2 * MIB);
 }
 
 /* A takeover may replace the store before the reader is freed. */
@@ -430,7 +430,7 @@ main(void)
         cmocka_unit_test(fifo_without_writer_is_waited_for),
         cmocka_unit_test(store_is_served_without_events),
         cmocka_unit_test(full_chunks_are_read_whole),
-        cmocka_unit_test(preference_overrides_only_auto),
+        cmocka_unit_test(auto_compresses_in_any_window),
         cmocka_unit_test(stopped_reader_outlives_its_store),
     };
 

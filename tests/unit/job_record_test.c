@@ -225,25 +225,14 @@ __wrap_qm__engine_uuid(const qm_engine *e)
 }
 
 static void
-test_one_switchover_at_a_time(void **state)
+test_precopy_finishes_when_asked(void **state)
 {
     pid_t pid = start_job(QM_JOB_PRECOPY, "n2");
-    static qm_engine first, second, third;
+    static qm_engine e = {.migration.precopy = true};
 
-    assert_false(qm__precopy_may_finish(&first));
+    assert_false(qm__engine_may_finish(&e));
     assert_int_equal(migrate(QM_SLOT_GUEST, "n2"), QM_RULE_FINISH);
-    fake_time = QM_S;
-    qm__set_clock(fake_clock);
-    assert_true(qm__precopy_may_finish(&first));
-    assert_false(qm__precopy_may_finish(&second));
-    assert_false(qm__precopy_may_finish(&third));
-    qm__precopy_end(&first);
-    assert_true(qm__precopy_may_finish(&second));
-    assert_false(qm__precopy_may_finish(&third));
-    fake_time += QM_S; /* the second one takes long */
-    assert_true(qm__precopy_may_finish(&third));
-    qm__precopy_end(&second);
-    qm__set_clock(NULL);
+    assert_true(qm__engine_may_finish(&e));
     assert_true(reap(0));
     expect_killed(pid);
 }
@@ -362,7 +351,7 @@ main(void)
         cmocka_unit_test(test_the_next_one_is_found),
         cmocka_unit_test(test_a_busy_one_is_left),
         cmocka_unit_test(test_heartbeat),
-        cmocka_unit_test(test_one_switchover_at_a_time),
+        cmocka_unit_test(test_precopy_finishes_when_asked),
         cmocka_unit_test(test_another_process_is_left),
         cmocka_unit_test(test_asked_to_finish),
         cmocka_unit_test(test_another_purpose_is_killed),

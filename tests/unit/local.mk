@@ -282,6 +282,10 @@ check_PROGRAMS += tests/unit/job_codec_test
 TESTS += tests/unit/job_codec_test
 tests_unit_job_codec_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/copy_scheduler_test
+TESTS += tests/unit/copy_scheduler_test
+tests_unit_copy_scheduler_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/turn_test
 TESTS += tests/unit/turn_test
 tests_unit_turn_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

@@ -14,8 +14,10 @@
 static qm_pace_verdict
 ask(qm_pace *p, uint64_t written, uint64_t followed, bool *ret_mark)
 {
-    qm_pace_sample s = {
-        .written = written, .landed = written, .followed = followed};
+    qm_pace_sample s = {.written = written,
+                        .landed = written,
+                        .followed = followed,
+                        .raw = written};
 
     return qm__pace(p, &s, ret_mark);
 }
@@ -112,6 +114,21 @@ test_the_distance_is_bounded(void **state)
     assert_int_equal(marks, 0);
 }
 
+static void
+test_two_marks_a_second(void **state)
+{
+    qm_pace p = {.warm = true, .raw_rate = 1000 * MIB};
+    unsigned marks = 0;
+    bool mark;
+
+    qm__pace_look(&p, 5000 * MIB, 0);
+    for (uint64_t at = 0; at < 4990 * MIB; at += MIB) {
+        (void) ask(&p, at, at, &mark);
+        marks += mark;
+    }
+    assert_in_range(marks, 9, 10);
+}
+
 /* QEMU was over what is zero before anybody looked. */
 static void
 test_zeros(void **state)
@@ -134,7 +151,8 @@ static void
 test_nothing_is_on_its_way_at_the_last(void **state)
 {
     qm_pace p = {.warm = true};
-    qm_pace_sample s = {.written = 90 * MIB, .landed = 88 * MIB};
+    qm_pace_sample s = {
+        .written = 90 * MIB, .landed = 88 * MIB, .raw = 90 * MIB};
     bool mark;
 
     qm__pace_look(&p, 10 * MIB, 80 * MIB);
@@ -149,7 +167,7 @@ test_nothing_is_on_its_way_at_the_last(void **state)
     assert_int_equal(p.next_mark, 0);
     /* A QEMU that copies slowly is not held up: the target keeps up. */
     qm__pace_look(&p, 9 * MIB, 91 * MIB);
-    s = (qm_pace_sample){93 * MIB, 93 * MIB, 90 * MIB, true, 0};
+    s = (qm_pace_sample){93 * MIB, 93 * MIB, 90 * MIB, true, 0, 93 * MIB};
     p.next_mark = 8 * MIB;
     assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
     assert_true(mark);
@@ -180,7 +198,7 @@ backlog(uint64_t rate, bool lands)
 
     qm__pace_look(&p, MIB, 0);
     while (s.written < 100 * MIB && qm__pace(&p, &s, &mark) == QM_PACE_GO) {
-        s.written += MIB;
+        s.raw = s.written += MIB;
         s.landed = lands ? s.written : 0;
     }
     return s.written;
@@ -203,6 +221,7 @@ main(void)
         cmocka_unit_test(test_more_than_expected),
         cmocka_unit_test(test_a_large_guest_waits_too),
         cmocka_unit_test(test_the_distance_is_bounded),
+        cmocka_unit_test(test_two_marks_a_second),
         cmocka_unit_test(test_zeros),
         cmocka_unit_test(test_nothing_is_on_its_way_at_the_last),
         cmocka_unit_test(test_a_new_pass_has_marks_of_its_own),

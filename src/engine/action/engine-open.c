@@ -168,7 +168,7 @@ end_jobs(qm_engine *e)
     e->save.old_node = NULL;
     g_clear_pointer(&e->migration.hints, qm__hints_free);
     g_clear_pointer(&e->migration.purpose, g_free);
-    g_clear_pointer(&e->migration.switchover, qm__lock_release);
+    g_clear_pointer(&e->save.ticket, qm__ticket_free);
     g_clear_pointer(&e->start.fitted, g_free);
     g_clear_pointer(&e->start.firmware_doubt, g_free);
     g_clear_pointer(&e->job.turn, qm__turn_end);

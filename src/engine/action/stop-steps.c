@@ -330,7 +330,8 @@ qm__stop_save(qm_stopping *s, GError **error)
         !e->save.plain_stop)
         qm__engine_choose_copy(e);
     paused = e->save.copy == QM_COPY_PAUSED;
-    e->save.flushed = paused && qm__flush_guest(e, until);
+    if (paused)
+        qm__flush_guest(e, until);
     if (qm__engine_save(e, NULL, paused ? until : ahead, error)) {
         s->facts &= ~QM_IS_HELD;
         s->expendable = true; /* a save succeeds even if it cannot end QEMU */

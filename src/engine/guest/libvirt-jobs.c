@@ -133,7 +133,7 @@ thaw(const qm_engine *e, const uint8_t *uuid, int64_t time, GError **error)
 
 /* The guest is not saved frozen: it would hang on a node whose libvirt cannot
  * reach its agent. */
-bool
+void
 qm__flush_guest(qm_engine *e, int64_t until)
 {
     int64_t began = qm__now(), time = MIN(FLUSH_TIME, qm__remaining(until) / 6);
@@ -142,7 +142,7 @@ qm__flush_guest(qm_engine *e, int64_t until)
     bool flushed = false;
 
     if (!qm__engine_need_xml(e, NULL) || !e->dom->has_agent)
-        return false;
+        return;
     if (tell_agent(e, uuid, STATUS, MIN(2 * ASK_AGENT, time), &why) &&
         qm__note_write(uuid, QM_NOTE_FROZEN, "", &why)) {
         flushed = tell_agent(e, uuid, FREEZE, time, &why);
@@ -156,7 +156,6 @@ qm__flush_guest(qm_engine *e, int64_t until)
         qm__engine_report(e, "flush",
                           "the guest's file systems are not flushed: %s",
                           why->message);
-    return flushed;
 }
 
 void

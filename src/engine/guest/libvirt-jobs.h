@@ -18,9 +18,8 @@ void qm__busy_end(qm_engine *e);
 bool qm__busy_frozen(qm_vm *vm, int64_t deadline);
 
 /* Before a stop's save: has the guest write its caches to its disks, by a
- * freeze and a thaw, in a small part of the time until @until.  False: it has
- * not. */
-bool qm__flush_guest(qm_engine *e, int64_t until);
+ * freeze and a thaw, in a small part of the time until @until. */
+void qm__flush_guest(qm_engine *e, int64_t until);
 /* In a monitor: repeats that thaw if the guest agent had not confirmed it. */
 void qm__flush_finish(qm_engine *e, const uint8_t *uuid);
 

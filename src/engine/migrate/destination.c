@@ -125,7 +125,8 @@ read_ahead(const receiver *r)
         return;
     qm__image_reader_is_there(r->reader, source->bytes);
     here = qm__image_read_bytes(r->reader);
-    if (source->phase >= QM_PHASE_COPY && source->total <= here + QM_NEAR_END)
+    if (source->phase >= QM_PHASE_COPY &&
+        source->total <= here + QM_NEAR_END / 2)
         qm__urgent_begin();
     else
         qm__urgent_end();

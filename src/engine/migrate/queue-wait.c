@@ -8,15 +8,15 @@
 #include <inttypes.h>
 #include "queue-wait.h"
 #include "engine/job-record.h"
+#include "base/crash.h"
 #include "base/fail.h"
 #include "engine/give-way.h"
 #include "engine/engine-private.h"
 #include "engine/state/queue.h"
 
-#define LOOK_FIRST      (50 * QM_MS)
-#define LOOK_LAST       QM_S
-#define SWITCHOVER_WAIT (400 * QM_MS) /* longer ones no longer coincide */
-#define NEED_MAX        (86400 * QM_S)
+#define LOOK_FIRST (50 * QM_MS)
+#define LOOK_LAST  QM_S
+#define NEED_MAX   (86400 * QM_S)
 
 static int64_t
 need_of(qm_engine *e, uint64_t bytes)
@@ -99,23 +99,25 @@ qm__engine_end_turn(qm_engine *e)
 }
 
 bool
-qm__precopy_may_finish(qm_engine *e)
+qm__engine_may_finish(qm_engine *e)
 {
-    g_autofree char *path =
-        g_build_filename(qm__run_dir(), "switchover.lock", NULL);
     qm_migration_state *m = &e->migration;
 
-    if (m->asked_at == 0) {
-        if (!qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, NULL))
-            return false;
-        m->asked_at = qm__now();
+    if (!m->precopy || m->asked)
+        return true;
+    m->asked = qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, NULL);
+    if (m->asked) {
+        QM_CRASH_POINT("precopy-asked");
+        qm__job_enter(e, QM_JOB_PRECOPY_AWAITED);
     }
-    return m->switchover != NULL || qm__passed(m->asked_at + SWITCHOVER_WAIT) ||
-           qm__lock_take(path, "the switchover", 0, &m->switchover, NULL);
+    return m->asked;
 }
 
+/* The turn also stands for its share of a bandwidth limit. */
 void
-qm__precopy_end(qm_engine *e)
+qm__precopy_wait(qm_engine *e)
 {
-    g_clear_pointer(&e->migration.switchover, qm__lock_release);
+    if (e->save.limit.until == 0)
+        qm__engine_end_turn(e);
+    qm__hints_phase(e->migration.hints, QM_PHASE_WAIT, NULL);
 }

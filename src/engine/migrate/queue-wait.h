@@ -16,12 +16,10 @@ bool qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline,
 /* The copy is over: somebody else's turn. */
 void qm__engine_end_turn(qm_engine *e);
 
-/* Has migrate_to asked this pre-copy to finish, and may it do so now?  Those
- * that are asked together switch over one after the other: side by side, each
- * would lengthen the others' downtime. */
-bool qm__precopy_may_finish(qm_engine *e);
-/* The guest runs on its destination.  After a failure, closing the engine does
- * this. */
-void qm__precopy_end(qm_engine *e);
+/* False for a pre-copy that migrate_to has not asked to finish yet. */
+bool qm__engine_may_finish(qm_engine *e);
+/* It has nothing to do until then: reports that, and leaves its turn to the
+ * next VM. */
+void qm__precopy_wait(qm_engine *e);
 
 #endif

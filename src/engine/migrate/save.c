@@ -19,7 +19,6 @@
 #include "engine/engine-private.h"
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
-#include "queue-wait.h"
 #include "transport.h"
 #include "engine/job-record.h"
 #include "engine/integrity/disk-fingerprints.h"
@@ -98,6 +97,7 @@ roll_back(qm_engine *e, const char *why, bool *ret_committed, GError **error)
     bool settled;
 
     *ret_committed = false;
+    g_clear_pointer(&e->save.ticket, qm__ticket_free);
     /* It must not suspend a guest that goes on. */
     g_clear_pointer(&e->save.live, qm__live_free);
     if (!reconnect(e, error) || !qm__switchover_recover(e, true, error))
@@ -197,8 +197,9 @@ save_failed(qm_engine *e, const qm_node *target, const qm_record *begun,
 /* A limited copy records no duration.  Every release would take its rate for
  * the storage's, and shut the guest down at a stop instead of saving it. */
 static bool
-commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
+commit(qm_engine *e, int64_t began, GError **error)
 {
+    uint64_t length = qm__image_written(e->save.written);
     g_autofree char *cause = qm__transport_cause(e, "state saved");
     int64_t took = qm__now() - began;
     qm_figures figures = {.cause = cause,
@@ -218,8 +219,11 @@ commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
     }
     QM_CRASH_POINT("committed");
     qm__engine_report(e, "saved",
-                      "%" PRIu64 " bytes in %" PRIi64 " ms, %.0f MB/s", length,
-                      took / QM_MS, (double) length / (double) MAX(took, 1));
+                      "%" PRIu64 " bytes in %" PRIi64 " ms, %.0f MB/s; %" PRIu64
+                      " bytes before compression",
+                      length, took / QM_MS,
+                      (double) length / (double) MAX(took, 1),
+                      qm__image_raw_bytes(e->save.written));
     return true;
 }
 
@@ -269,7 +273,7 @@ leave(qm_engine *e)
     g_autoptr(GError) why = NULL;
 
     let_target_go_first(e);
-    qm__precopy_end(e);
+    g_clear_pointer(&e->save.ticket, qm__ticket_free);
     if (e->migration.hints != NULL)
         qm__hints_tell(e->migration.hints);
     g_clear_pointer(&e->save.live, qm__live_free);
@@ -317,7 +321,7 @@ qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
         return false;
     if (target == NULL)
         qm__fingerprint_before_commit(e);
-    return commit(e, qm__image_written(e->save.written), began, error);
+    return commit(e, began, error);
 }
 
 /* From the entry to SAVING up to the commit.  @error: not NULL. */
@@ -329,6 +333,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 
     e->paused_at = 0; /* of a save that failed */
     e->save.ran_on = false;
+    e->save.ticket = qm__ticket_new(deadline, g_get_num_processors());
     if (e->migration.hints != NULL)
         qm__hints_phase(e->migration.hints, QM_PHASE_COPY, NULL);
     ok = wake(e, again, error) &&

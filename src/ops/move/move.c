@@ -18,7 +18,8 @@
 
 #define SHOW_EVERY (200 * QM_MS)
 #define POLL_EVERY QM_S
-#define GATHER     (2 * QM_S) /* a VM that is ready waits for the others */
+#define GATHER     (2 * QM_S) /* a VM that is ready waits for the others, */
+#define LARGE      (UINT64_C(64) << 20) /* unless they have so many bytes left */
 #define SWITCHOVER (3 * QM_S) /* other work would lengthen its downtime */
 #define SETTLE     (5 * QM_S)
 
@@ -87,12 +88,25 @@ begin(batch *b, qm_mover *v, GError **error)
     return qm__mover_begin(v, error);
 }
 
+/* As many VMs as may copy can wait for Pacemaker without a slot.  Each of them
+ * has a QEMU on its destination. */
+static unsigned
+count_slots(const batch *b)
+{
+    unsigned copying = 0, waiting = 0;
+
+    QM_EACH_ITEM (const qm_mover, v, b->movers) {
+        copying += is_active(v) && !v->done && !v->precopied;
+        waiting += is_active(v) && !v->done && v->precopied;
+    }
+    return copying + waiting - MIN(waiting, b->parallel);
+}
+
 static void
 begin_more(batch *b)
 {
     g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
-    unsigned busy = count(b, QM_STAGE_PRECOPY) + count(b, QM_STAGE_READY) +
-                    count_in_transit(b);
+    unsigned busy = count_slots(b);
 
     QM_EACH_ITEM (qm_mover, v, b->movers) {
         if (v->stage != QM_STAGE_QUEUED)
@@ -124,16 +138,28 @@ fail_commit(qm_mover *v, const GError *why)
 }
 
 static bool
+is_worth_waiting_for(const qm_mover *v)
+{
+    const qm_migration *m = qm__mover_reports(v);
+
+    return v->stage == QM_STAGE_PRECOPY &&
+           (m == NULL || m->source.phase != QM_PHASE_COPY ||
+            m->source.total < m->source.bytes + LARGE);
+}
+
+/* Each wave costs Pacemaker a transition. */
+static bool
 is_due(const void *state)
 {
     const batch *b = state;
+    bool gathers = false;
 
-    QM_EACH_ITEM (const qm_mover, v, b->movers)
-        if (v->stage == QM_STAGE_READY &&
-            qm__passed(v->ready_at +
-                       CLAMP(v->ready_at - v->began, GATHER, 3 * GATHER)))
+    QM_EACH_ITEM (const qm_mover, v, b->movers) {
+        if (v->stage == QM_STAGE_READY && qm__passed(v->ready_at + GATHER))
             return true;
-    return count(b, QM_STAGE_PRECOPY) == 0;
+        gathers |= is_worth_waiting_for(v);
+    }
+    return !gathers;
 }
 
 static void

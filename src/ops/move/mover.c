@@ -16,8 +16,9 @@
 #include "ops/diagnose/explain.h"
 
 #define ANSWER       (10 * QM_S) /* for the source's daemon to begin */
-#define SILENCE      (15 * QM_S) /* of a source that reports twice a second */
+#define SILENCE      (15 * QM_S) /* of a source that reports every second */
 #define CALL         (20 * QM_S)
+#define LEAD_MS      1500 /* for a wave to reach the agent */
 #define AFTER_CANCEL (30 * QM_S)
 #define BEGIN        (20 * QM_S) /* for Pacemaker to act */
 #define WITHDRAWN    (5 * QM_S)  /* the same, once the constraint is removed */
@@ -140,6 +141,17 @@ qm__mover_begin(qm_mover *v, GError **error)
     return true;
 }
 
+/* A long pre-copy goes to Pacemaker just before its end, so that it need not
+ * wait there. */
+static bool
+ends_soon(const qm_job *source)
+{
+    uint64_t lead = source->rate / 1000 * LEAD_MS;
+
+    return source->phase == QM_PHASE_COPY && source->bytes > lead &&
+           source->total < source->bytes + lead;
+}
+
 static bool
 is_precopy_over(const qm_mover *v)
 {
@@ -147,8 +159,8 @@ is_precopy_over(const qm_mover *v)
 
     if (m == NULL || !m->has_source)
         return qm__passed(v->begin_by);
-    return m->source.phase == QM_PHASE_WAIT || is_silent(m) ||
-           m->source.phase >= QM_PHASE_COMMITTED;
+    return m->source.phase == QM_PHASE_WAIT || ends_soon(&m->source) ||
+           is_silent(m) || m->source.phase >= QM_PHASE_COMMITTED;
 }
 
 /* If it has failed, a plain migration follows. */
@@ -160,6 +172,8 @@ check_precopy(qm_mover *v, GError **error)
     if (v->stage == QM_STAGE_PRECOPY && is_precopy_over(v)) {
         v->stage = QM_STAGE_READY;
         v->ready_at = qm__now();
+        v->precopied =
+            m != NULL && m->has_source && !qm__phase_ended(m->source.phase);
     }
     if (m != NULL && m->source.phase == QM_PHASE_CANCELLED)
         return qm__refuse(error, "%s stays on %s: %s", v->job.name,

@@ -47,6 +47,7 @@ typedef struct {
     bool constrained;    /* our location constraint may exist */
     const char *cancelled; /* the reason; NULL: not cancelled */
     bool mode_set;         /* the source node has the mode attribute */
+    bool precopied;        /* it has little left to copy */
     bool done;             /* the destination has reported success */
     bool single;           /* it is the only one of its batch */
     bool tied;             /* other resources move, too */

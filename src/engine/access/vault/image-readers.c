@@ -201,10 +201,11 @@ qm__readers_new_writer(qm_engine *e, qm_store *store, qm_image_writer **ret,
 {
     g_autoptr(qm_image_writer) writer = NULL;
     qm_codec codec = e->params.compress;
+    bool zstd = codec == QM_CODEC_ZSTD || codec == QM_CODEC_AUTO;
 
-    if (e->params.image_secret == NULL || codec == QM_CODEC_ZSTD)
+    if (e->params.image_secret == NULL || zstd)
         need_nodes(e);
-    if (codec == QM_CODEC_ZSTD && e->save.old_node != NULL)
+    if (zstd && e->save.old_node != NULL)
         codec = QM_CODEC_LZ4;
     writer = qm__image_writer_new(store, qm__engine_uuid(e), e->record.image_id,
                                   codec);

@@ -59,6 +59,7 @@ struct qm_link {
     virDomainPtr domain;
     char *xml;         /* of the running domain */
     uint64_t resident; /* bytes of its memory; only with TLS */
+    bool has_zstd;     /* both libvirts know it */
     bool watched;      /* the close callback is registered */
     qm_wire wire;
     qm_tunnel *tunnel; /* with QM_WIRE_SSH */
@@ -149,6 +150,8 @@ prepare_link(void *data, GError **error)
     if (xml == NULL)
         return qm__virt_failed("reading the VM's XML", error);
     link->xml = xml;
+    link->has_zstd =
+        qm__virt_has_zstd(link->here) && qm__virt_has_zstd(link->there);
     if (link->wire == QM_WIRE_SSH && qm__tunnel_is_denied(link->domain))
         link->wire = QM_WIRE_TLS;
     if (!check_ports(link, error))
@@ -272,13 +275,17 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         .live = why == NULL,
         .tls = link->wire == QM_WIRE_TLS,
         .channels = channels(e),
+        .zstd = channels(e) > 0 && link->has_zstd &&
+                (e->params.compress == QM_CODEC_AUTO ||
+                 e->params.compress == QM_CODEC_ZSTD),
         .leaves_early = true,
         .source_here = qm__uri_is_local(e->params.hypervisor),
     };
     if (can_use_vault(e) &&
         !qm__virt_migration_may_send(&link->options, link->resident, error))
         return false;
-    qm__engine_report(e, "mode", "direct%s%s%s", wires[link->wire].label,
+    qm__engine_report(e, "mode", "direct%s%s%s%s", wires[link->wire].label,
+                      link->options.zstd ? ", zstd" : "",
                       why != NULL ? ", paused: " : "", why != NULL ? why : "");
     return true;
 }
@@ -371,6 +378,8 @@ on_pause(migration *m)
 {
     qm__urgent_begin();
     if (m->e->save.copy == QM_COPY_LIVE && m->sent > 0) {
+        (void) qm__ticket_window(m->e->save.ticket,
+                                 QM_COPY_PAUSES); /* always */
         m->quiet_until = m->state.paused_at + QUIET;
         qm__live_quiet(m->e->save.live, m->quiet_until);
     }

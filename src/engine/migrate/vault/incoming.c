@@ -13,7 +13,7 @@
 #include "virt/vm-load.h"
 #include "incoming.h"
 
-#define POLL_EVERY    (10 * QM_MS)
+#define POLL_EVERY    (25 * QM_MS)
 #define QUERY_AT_MOST (300 * QM_MS) /* libvirt locks a starting domain */
 #define IDLE_AT_LEAST (150 * QM_MS)
 #define BEGIN_AT_MOST (2 * QM_S)  /* from the head to the launch of QEMU */

@@ -31,7 +31,8 @@
 #include "engine/give-way.h"
 
 #define BREAK_MS     1000 /* until QEMU notices a broken stream */
-#define ASKED_MS     10
+#define TURN_MS      10
+#define CHECK_EVERY  (250 * QM_MS)
 #define POLL_MS      50
 #define LOAD_AT_MOST (15 * QM_S)          /* libvirt gives a failed QEMU 10 s */
 #define SMALL        (UINT64_C(32) << 20) /* bytes in use */
@@ -183,14 +184,19 @@ destination_stage(const qm_engine *e)
     return target != NULL ? target->qemu : QM_QEMU_UNREPORTED;
 }
 
+/* Only a tiny guest fits into the pipes, and is paused meanwhile. */
 static bool
-wait_a_moment(qm_save *s, GError **error)
+wait_a_moment(qm_save *s, int ms, GError **error)
 {
     struct pollfd p = {.fd = qm__hints_fd(s->e->migration.hints),
                        .events = POLLIN};
+    bool check = qm__passed(s->next_check);
 
-    (void) poll(&p, 1, s->e->migration.asked_at != 0 ? ASKED_MS : POLL_MS);
-    return keep_running(s, error) && s->keep_going(s->opaque, error);
+    if (check && !qm__save_is_small(s))
+        s->next_check = qm__deadline_in(CHECK_EVERY);
+    (void) poll(&p, 1, ms);
+    return (!check || keep_running(s, error)) &&
+           s->keep_going(s->opaque, error);
 }
 
 bool
@@ -233,22 +239,30 @@ static bool
 await_qemu(qm_save *s, bool live, GError **error)
 {
     while (destination_stage(s->e) == QM_QEMU_STARTING)
-        if (!qm__save_may_await_qemu(s, error) || !wait_a_moment(s, error))
+        if (!qm__save_may_await_qemu(s, error) ||
+            !wait_a_moment(s, POLL_MS, error))
             return false;
     return qm__save_check_overlap(
         s, !live || s->job == NULL || qm__save_is_small(s), error);
 }
 
-/* A small pre-copy would end, and pause the guest, before Pacemaker asks.
- * keep_going() limits the wait. */
+/* A small copy cannot be held: it would end, and pause the guest, before
+ * Pacemaker asks, or beside another switchover.  keep_going() limits the wait.
+ */
 static bool
-await_pacemaker(qm_save *s, GError **error)
+await_switchover(qm_save *s, GError **error)
 {
-    if (!s->e->migration.precopy || (s->job != NULL && !qm__save_is_small(s)))
+    qm_engine *e = s->e;
+
+    if (s->job != NULL && !qm__save_is_small(s))
         return true;
-    qm__hints_phase(s->e->migration.hints, QM_PHASE_WAIT, NULL);
-    while (!qm__precopy_may_finish(s->e))
-        if (!wait_a_moment(s, error))
+    if (e->migration.precopy)
+        qm__precopy_wait(e);
+    while (!qm__engine_may_finish(e))
+        if (!wait_a_moment(s, POLL_MS, error))
+            return false;
+    while (qm__ticket_window(e->save.ticket, QM_COPY_ENDS) == 0)
+        if (!wait_a_moment(s, TURN_MS, error))
             return false;
     return true;
 }
@@ -343,7 +357,7 @@ qm__save_start(qm_save *s, GError **error)
         return false;
     if (e->dom->memory <= MEASURE_MAX)
         s->touched = qm__vm_touched_memory(e->vm);
-    if (!await_qemu(s, live, error) || !await_pacemaker(s, error) ||
+    if (!await_qemu(s, live, error) || (live && !await_switchover(s, error)) ||
         (!live && s->job != NULL && !drop_save(s, error)))
         return false;
     s->second = s->job == NULL;

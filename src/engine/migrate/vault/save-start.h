@@ -16,12 +16,13 @@ typedef struct {
     void *opaque;
     /* Results: */
     qm_fifo *fifo;
-    qm_vm_job *job;   /* NULL: libvirt is not saving */
-    GByteArray *head; /* read from fifo, and still to be written */
-    bool primed;      /* the destination's QEMU is waiting for the memory */
-    bool second;      /* the head came from an earlier save */
-    int64_t start_by; /* for the destination's QEMU */
-    uint64_t touched; /* bytes of memory in use; UINT64_MAX: unknown */
+    qm_vm_job *job;     /* NULL: libvirt is not saving */
+    GByteArray *head;   /* read from fifo, and still to be written */
+    bool primed;        /* the destination's QEMU is waiting for the memory */
+    bool second;        /* the head came from an earlier save */
+    int64_t start_by;   /* for the destination's QEMU */
+    int64_t next_check; /* whether QEMU here has paused the guest */
+    uint64_t touched;   /* bytes of memory in use; UINT64_MAX: unknown */
 } qm_save;
 
 /* Afterwards the rest of the stream comes from @s->fifo.  Pauses the guest if

@@ -25,6 +25,7 @@
 #include "engine/migrate/queue-wait.h"
 #include "engine/migrate/transport.h"
 #include "save-start.h"
+#include "save-window.h"
 #include "engine/give-way.h"
 
 #define LOOK_AROUND (200 * QM_MS) /* how often membership is looked at */
@@ -36,11 +37,9 @@
 #define FOLLOWER_LATE (2 * QM_S)           /* silent, or without progress */
 #define BUFFERED_MAX  (UINT64_C(16) << 20) /* bytes, ahead of its QEMU */
 #define SMALL_SPEED                                                            \
-    (UINT64_C(1) << 20) /* bytes/s at least, of a small guest                  \
-                         */
-#define SMALL_SECONDS 8 /* for all that it has touched */
-#define HOLD_AT       (UINT64_C(32) << 20) /* bytes left of a pre-copy, */
-#define HOLD_EARLIER  10 /* or one part of what is copied in a second */
+    (UINT64_C(1) << 20)           /* bytes/s at least, of a small guest        \
+                                   */
+#define SMALL_SECONDS 8           /* for all that it has touched */
 #define WAIT_AT_MOST  (60 * QM_S) /* for migrate_to */
 #define ASKED_AT_MOST (3 * QM_S)  /* the same, with the guest paused */
 #define ASK_EVERY     (5 * QM_MS)
@@ -48,17 +47,12 @@
  * moved before it has been mended. */
 #define END_AT_MOST (15 * QM_S)
 #define PAUSE_KNOWN (20 * QM_MS) /* libvirt need not ask QEMU for it */
-/* Bytes/s.  Below that, lz4 shortens the path of the last chunks even if the
- * storage keeps up: they cross the network twice while the guest is paused. */
-#define SLOWER_THAN_LZ4 (UINT64_C(100) << 20)
-#define FAR_FROM_END    (4 * QM_NEAR_END)
 
 typedef struct {
     qm_engine *e;
     qm_image_writer *w;
     qm_save *save;
-    int64_t began;     /* of the copy */
-    uint64_t sent;     /* bytes before compression */
+    qm_save_window window;
     uint64_t zeros;    /* bytes of this pass that were never touched */
     bool gentle;       /* the first pass of a small guest, at a low speed */
     uint64_t followed; /* bytes, as the target reported */
@@ -67,8 +61,6 @@ typedef struct {
     int64_t next_look;
     qm_pace pace;
     bool slow;          /* QEMU was told to copy slowly */
-    int64_t waiting;    /* pre-copied, since when; 0: not yet */
-    bool asked;         /* to come to the end */
     uint64_t allowance; /* bytes that may be written while it runs */
     bool suspending;    /* it is about to be: nobody is waited for */
 } watch;
@@ -96,6 +88,23 @@ left_to_send(const watch *w, const qm_vm_progress *p)
                touched > p->processed ? touched - p->processed : 1);
 }
 
+/* Bytes of this pass by now; UINT64_MAX: not known. */
+static uint64_t
+left_now(const watch *w)
+{
+    return qm__pace_left(&w->pace, qm__image_raw_bytes(w->w));
+}
+
+/* What @raw bytes from QEMU will take in the log. */
+static uint64_t
+compressed(const watch *w, uint64_t raw)
+{
+    uint64_t so_far = qm__image_raw_bytes(w->w);
+    double ratio = (double) qm__image_written(w->w) / (double) MAX(so_far, 1);
+
+    return so_far < QM_NEAR_END ? raw : (uint64_t) ((double) raw * ratio);
+}
+
 static bool
 look_at_live(watch *w, qm_job *job, GError **error)
 {
@@ -107,34 +116,32 @@ look_at_live(watch *w, qm_job *job, GError **error)
                       capacity > written ? capacity - written : 0);
     if (!qm__transport_look(w->e, &w->changes, &view, error))
         return false;
-    /* QEMU suspends a guest only while its stream goes on. */
-    if (w->e->save.copy == QM_COPY_ONCE && view.progress.iteration > 1)
-        w->suspending = true;
-    if (job == NULL)
-        return true;
-    qm__pace_look(&w->pace, left_to_send(w, &view.progress), written);
-    w->sent = view.progress.processed;
-    w->zeros = view.progress.remaining - w->pace.left;
-    w->gentle &= view.progress.iteration <= 1 &&
-                 view.progress.processed <= w->save->touched;
     w->slow = view.slow;
     /* A partly filled chunk would be written and loaded during the pause. */
     qm__image_writer_eager(w->w, w->save->primed && w->slow);
-    qm__image_writer_prefer_lz4(w->w, view.progress.active &&
-                                          w->pace.left <= QM_NEAR_END &&
-                                          job->rate < SLOWER_THAN_LZ4);
-    if (view.progress.active)
-        job->total = written + w->pace.left;
+    if (view.progress.total == 0)
+        return true;
+    /* QEMU suspends a guest only while its stream goes on. */
+    if (w->e->save.copy == QM_COPY_ONCE && view.progress.iteration > 1)
+        w->suspending = true;
+    if (view.progress.iteration > 1 && !qm__engine_may_finish(w->e))
+        w->window.near_end = true;
+    w->pace.raw_rate = qm__save_window_rate(&w->window);
+    qm__pace_look(&w->pace, left_to_send(w, &view.progress),
+                  qm__image_raw_bytes(w->w));
+    w->zeros = view.progress.remaining - w->pace.left;
+    w->gentle &= view.progress.iteration <= 1 &&
+                 view.progress.processed <= w->save->touched;
+    if (job != NULL)
+        job->total = written + compressed(w, left_now(w));
     return true;
 }
 
-/* Per second of the copy, without the waits for other nodes. */
-static uint64_t
-rate_of(const watch *w, uint64_t bytes)
+/* QEMU may come to its end now. */
+static bool
+is_ending(const watch *w)
 {
-    int64_t took = qm__now() - w->began - qm__image_idle(w->w);
-
-    return (uint64_t) ((double) bytes * QM_S / (double) MAX(took, 1));
+    return w->window.near_end && w->window.chunks != 0;
 }
 
 /* What lies in pipes and helpers when QEMU pauses the guest, or has not been
@@ -144,14 +151,12 @@ rate_of(const watch *w, uint64_t bytes)
 static void
 slow_down(watch *w, const qm_job *job, const qm_job *target)
 {
-    uint64_t left = qm__pace_left(&w->pace, qm__image_written(w->w)), speed;
+    uint64_t speed;
 
-    if (w->slow || w->pace.left == 0 ||
-        (w->e->migration.precopy && !w->asked) ||
-        w->e->save.copy != QM_COPY_LIVE || target == NULL ||
-        !qm__pace_has_come(&w->pace, target->bytes))
+    if (w->slow || !is_ending(w) || w->e->save.copy != QM_COPY_LIVE ||
+        target == NULL || !qm__pace_has_come(&w->pace, target->bytes))
         return;
-    speed = qm__converge_slow(rate_of(w, w->sent), left + w->zeros,
+    speed = qm__converge_slow(w->pace.raw_rate, left_now(w) + w->zeros,
                               job->dirty_rate);
     if (speed == 0)
         return;
@@ -214,7 +219,7 @@ check_follower(watch *w, GError **error)
 
     if (e->save.live != NULL) {
         qm__live_hold(e->save.live,
-                      late || w->gentle || (e->migration.precopy && !w->asked));
+                      late || w->gentle || !qm__engine_may_finish(e));
         if (late && qm__passed(w->next_look) && qm__save_has_paused(w->save))
             w->suspending = true;
     }
@@ -231,15 +236,9 @@ check_follower(watch *w, GError **error)
 static void
 go_first(const watch *w, const qm_job *target)
 {
-    uint64_t left = qm__pace_left(&w->pace, qm__image_written(w->w));
-    bool waits = w->e->migration.precopy && !w->asked;
-
-    if (target == NULL || waits ||
-        (w->pace.left == 0 && w->e->paused_at == 0)) /* not known */
-        return;
-    if (left <= QM_NEAR_END)
+    if (target != NULL && is_ending(w))
         qm__urgent_begin();
-    else if (left > FAR_FROM_END)
+    else if (w->e->paused_at == 0 && !w->suspending)
         qm__urgent_end();
 }
 
@@ -266,13 +265,12 @@ keep_going(void *opaque, GError **error)
     watch *w = opaque;
     qm_hints *h = w->e->migration.hints;
     qm_job *job = h != NULL ? qm__hints_job(h) : NULL;
-    g_autofree char *decision = qm__image_writer_decision(w->w);
+    int64_t *waiting = &w->window.waiting;
 
-    if (decision != NULL)
-        qm__engine_report(w->e, "compress", "%s", decision);
-    if (w->waiting == 0 && job != NULL && job->phase == QM_PHASE_WAIT)
-        w->waiting = qm__now();
-    if (w->waiting != 0 && !w->asked && qm__now() - w->waiting > WAIT_AT_MOST)
+    if (*waiting == 0 && job != NULL && job->phase == QM_PHASE_WAIT)
+        *waiting = qm__now();
+    if (*waiting != 0 && qm__passed(*waiting + WAIT_AT_MOST) &&
+        !qm__engine_may_finish(w->e))
         return qm__fail(
             error, QM_ERROR_CANCELLED,
             "the memory is copied, but Pacemaker has not asked for the move");
@@ -280,7 +278,7 @@ keep_going(void *opaque, GError **error)
         return false;
     if (h != NULL) {
         job->bytes = qm__image_landed(w->w);
-        job->rate = rate_of(w, job->bytes);
+        job->rate = compressed(w, qm__save_window_rate(&w->window));
         qm__hints_progress(h);
         if (!qm__hints_check(h, error) || !check_follower(w, error))
             return false;
@@ -291,40 +289,6 @@ keep_going(void *opaque, GError **error)
     return look_at_cluster(w, error);
 }
 
-/* A pre-copy stops just before the end of the first pass: QEMU, which cannot
- * write on, can neither end nor pause the guest, until migrate_to asks for
- * it. */
-static bool
-is_waiting(watch *w)
-{
-    qm_live_view view;
-    uint64_t hold_at;
-
-    if (!w->e->migration.precopy || w->asked)
-        return false;
-    w->asked = qm__precopy_may_finish(w->e);
-    if (w->asked) {
-        QM_CRASH_POINT("precopy-asked");
-        qm__job_enter(w->e, QM_JOB_PRECOPY_AWAITED);
-    }
-    if (w->asked || w->waiting != 0)
-        return !w->asked;
-    qm__live_look(w->e->save.live, &view);
-    hold_at = MAX(HOLD_AT, view.progress.rate / HOLD_EARLIER);
-    if (!view.progress.active || view.progress.total == 0 ||
-        (left_to_send(w, &view.progress) > hold_at &&
-         view.progress.iteration <= 1))
-        return false;
-    w->waiting = qm__now();
-    qm__hints_phase(w->e->migration.hints, QM_PHASE_WAIT, NULL);
-    QM_CRASH_POINT("precopy-waits");
-    qm__engine_report(w->e, "precopy",
-                      "%" PRIu64 " bytes copied, waiting for "
-                      "Pacemaker",
-                      qm__image_written(w->w));
-    return true;
-}
-
 static qm_pace_verdict
 pace(watch *w, const qm_job *target)
 {
@@ -332,7 +296,8 @@ pace(watch *w, const qm_job *target)
                         .landed = qm__image_landed(w->w),
                         .followed = target->bytes,
                         .slow = w->slow,
-                        .rate = qm__hints_job(w->e->migration.hints)->rate};
+                        .rate = qm__hints_job(w->e->migration.hints)->rate,
+                        .raw = qm__image_raw_bytes(w->w)};
     bool mark;
     qm_pace_verdict verdict = qm__pace(&w->pace, &s, &mark);
 
@@ -352,18 +317,20 @@ static uint64_t
 bound(void *opaque, bool *ret_storage)
 {
     watch *w = opaque;
+    bool paused = w->e->paused_at != 0 || w->suspending;
     const qm_job *target;
     qm_pace_verdict verdict;
     g_autoptr(GError) ignored = NULL; /* keep_going() will see it, too */
 
-    if (w->e->migration.hints == NULL || w->e->paused_at != 0 || w->suspending)
-        return UINT64_MAX;
-    (void) qm__hints_check(w->e->migration.hints, &ignored);
-    if (is_waiting(w)) {
+    qm__save_window_update(&w->window, w->e, w->w, left_now(w), paused);
+    if (w->window.chunks == 0) {
         w->stuck = 0;
         *ret_storage = false;
         return 0;
     }
+    if (w->e->migration.hints == NULL || paused)
+        return UINT64_MAX;
+    (void) qm__hints_check(w->e->migration.hints, &ignored);
     target = follower(w);
     verdict = target != NULL ? pace(w, target) : QM_PACE_GO;
     *ret_storage = verdict != QM_PACE_COLD;
@@ -400,9 +367,6 @@ steer(watch *w, GError **error)
         qm__live_slow_down(e->save.live, speed);
     /* So that little is left to be made durable when the guest is paused. */
     qm__image_writer_flush_every(w->w, FLUSH_EVERY);
-    if (e->migration.hints != NULL)
-        qm__image_writer_bound(w->w, bound, qm__hints_fd(e->migration.hints),
-                               w);
     return true;
 }
 
@@ -411,14 +375,16 @@ static bool
 stream_out(watch *w, GError **error)
 {
     qm_save *s = w->save;
+    qm_hints *h = w->e->migration.hints;
 
     /* Whoever asks libvirt about a job that is only beginning waits for it,
      * half a minute: so not before the header has come. */
     if (!qm__save_start(s, error) ||
         (w->e->save.copy != QM_COPY_PAUSED && !steer(w, error)))
         return false;
-    w->began = qm__now();
     w->pace.warm = s->primed;
+    qm__pace_look(&w->pace, s->touched, qm__image_raw_bytes(w->w));
+    qm__image_writer_bound(w->w, bound, h != NULL ? qm__hints_fd(h) : -1, w);
     qm__fifo_widen(s->fifo);
     return qm__image_write_from(w->w, qm__fifo_fd(s->fifo), s->head->data,
                                 s->head->len, s->deadline, keep_going, w,
@@ -476,11 +442,9 @@ await_asking(watch *w, GError **error)
 {
     int64_t until = qm__deadline_in(ASKED_AT_MOST);
 
-    if (!w->e->migration.precopy || w->asked)
-        return true;
-    if (w->waiting == 0)
-        qm__hints_phase(w->e->migration.hints, QM_PHASE_WAIT, NULL);
-    while (!qm__job_is_asked(qm__engine_uuid(w->e), QM_SLOT_GUEST, NULL)) {
+    if (w->window.waiting == 0 && !qm__engine_may_finish(w->e))
+        qm__precopy_wait(w->e);
+    while (!qm__engine_may_finish(w->e)) {
         if (qm__passed(until))
             return qm__fail(
                 error, QM_ERROR_CANCELLED,
@@ -500,8 +464,10 @@ run_stream(qm_engine *e, watch *w, GError **error)
         return false;
     QM_CRASH_POINT("stream-ended");
     ended = qm__now();
-    if (e->save.live != NULL)
+    if (e->save.live != NULL) {
+        (void) qm__ticket_window(e->save.ticket, QM_COPY_PAUSES); /* at once */
         qm__live_ended(e->save.live);
+    }
     if (e->migration.precopy)
         qm__job_busy(qm__engine_uuid(e), END_AT_MOST);
     return await_asking(w, error) && finish_image(w->save, ended, error);
@@ -525,7 +491,7 @@ qm__engine_stream(qm_engine *e, int64_t deadline, qm_image_writer **ret_writer,
                   GError **error)
 {
     g_autoptr(qm_image_writer) writer = NULL;
-    watch w = {.e = e, .began = qm__now(), .allowance = allowance(e)};
+    watch w = {.e = e, .allowance = allowance(e)};
     g_auto(qm_save) save = {
         .e = e, .deadline = deadline, .keep_going = keep_going, .opaque = &w};
 

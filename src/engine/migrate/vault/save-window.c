@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <inttypes.h>
+#include "base/crash.h"
+#include "engine/migrate/queue-wait.h"
+#include "hints/pace.h"
+#include "save-window.h"
+
+#define NEAR_SHARE                                                             \
+    10             /* the end is also near with this part of a second left     \
+                    */
+#define FAR      4 /* times as much: a new pass has begun */
+#define STALLED  (500 * QM_MS) /* it loses its place in line */
+#define TIME_MIN (100 * QM_MS) /* the first bytes come from pipes */
+
+uint64_t
+qm__save_window_rate(const qm_save_window *w)
+{
+    return (uint64_t) ((double) w->own_bytes * QM_S /
+                       (double) MAX(w->own_time, TIME_MIN));
+}
+
+static void
+measure(qm_save_window *w, uint64_t raw)
+{
+    int64_t now = qm__now();
+
+    if (w->chunks == QM_WINDOW_ANY) {
+        w->own_bytes += raw - w->raw;
+        w->own_time += now - w->updated_at;
+    }
+    if (raw != w->raw || w->chunks == 0)
+        w->moved_at = now;
+    w->raw = raw;
+    w->updated_at = now;
+}
+
+/* A pre-copy stops just before the end of its first pass. */
+static bool
+awaits_pacemaker(qm_save_window *w, qm_engine *e, const qm_image_writer *writer)
+{
+    if (qm__engine_may_finish(e) || !w->near_end)
+        return false;
+    if (w->waiting != 0)
+        return true;
+    w->waiting = qm__now();
+    qm__precopy_wait(e);
+    QM_CRASH_POINT("precopy-waits");
+    qm__engine_report(e, "precopy",
+                      "%" PRIu64 " bytes copied, waiting for Pacemaker",
+                      qm__image_written(writer));
+    return true;
+}
+
+/* Those that share a bandwidth limit have divided it already. */
+static qm_copy_stage
+stage_of(const qm_save_window *w, const qm_engine *e,
+         const qm_image_writer *writer, bool paused)
+{
+    if (e->save.copy == QM_COPY_PAUSED)
+        return QM_COPY_IDLE;
+    if (paused)
+        return QM_COPY_PAUSES;
+    if (w->near_end)
+        return QM_COPY_ENDS;
+    if (e->save.limit.until != 0 || qm__passed(w->moved_at + STALLED))
+        return QM_COPY_IDLE;
+    return qm__image_fills_link(writer) ? QM_COPY_FILLS : QM_COPY_STREAMS;
+}
+
+void
+qm__save_window_update(qm_save_window *w, qm_engine *e, qm_image_writer *writer,
+                       uint64_t left, bool paused)
+{
+    uint64_t near = MAX(QM_NEAR_END, qm__save_window_rate(w) / NEAR_SHARE);
+
+    measure(w, qm__image_raw_bytes(writer));
+    if (left <= near)
+        w->near_end = true;
+    else if (left > FAR * near && qm__engine_may_finish(e))
+        w->near_end = false;
+    if (!paused && awaits_pacemaker(w, e, writer)) {
+        (void) qm__ticket_window(e->save.ticket, QM_COPY_IDLE); /* leaves it */
+        w->chunks = 0;
+    } else {
+        w->chunks =
+            qm__ticket_window(e->save.ticket, stage_of(w, e, writer, paused));
+    }
+    qm__image_writer_window(writer, w->chunks != QM_WINDOW_ANY ? w->chunks : 0);
+    if (e->save.live != NULL)
+        qm__live_yield(e->save.live, w->chunks != QM_WINDOW_ANY);
+}
