@@ -11,12 +11,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/boot.h"
+#include "base/cause.h"
 #include "base/fd.h"
 #include "base/parse.h"
 #include "base/url.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"
 #include "engine/local.h"
+#include "vault/vault-backend.h"
 #include "virt/vm.h"
 #include "ops/lookup/remote-vault.h"
 #include "vault-access.h"
@@ -321,6 +323,21 @@ qm__vault_acquire_off(const qm_op_context *ctx, qm_vault *vault, qm_record *ret,
 {
     return qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), ret,
                             error);
+}
+
+bool
+qm__vault_mark_unprotected(const qm_op_context *ctx, const qm_vm_ref *ref,
+                           const qm_node *self, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!qm__vm_ref_open(ctx, ref, (uint16_t) self->id, &vault, error) ||
+        !qm__vault_acquire_off(ctx, vault, &record, error))
+        return false;
+    g_strlcpy(record.cause, qm__cause_text(QM_CAUSE_UNPROTECTED),
+              sizeof record.cause);
+    return qm__vault_amend(vault, self, &record, record.cause, error);
 }
 
 /* Another node may simply lack the storage. */

@@ -86,6 +86,10 @@ bool qm__vault_open_at(const qm_op_context *ctx, const char *address,
 /* As qm_vault_acquire().  REFUSED: the VM is no longer off. */
 bool qm__vault_acquire_off(const qm_op_context *ctx, qm_vault *vault,
                            qm_record *ret, GError **error);
+/* So that quickmig pool recover leaves the VM alone.  REFUSED: it is not OFF.
+ */
+bool qm__vault_mark_unprotected(const qm_op_context *ctx, const qm_vm_ref *ref,
+                                const qm_node *self, GError **error);
 /* REFUSED if @why, an error of opening the vault of the running @resource, says
  * that it was wiped or deleted.  Pacemaker would shut the guest down instead of
  * saving it, and could not start it again.  @why may be NULL. */

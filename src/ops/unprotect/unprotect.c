@@ -289,21 +289,6 @@ stop(removal *r, GError **error)
                       r->info.name, qm_state_name(r->record.state));
 }
 
-bool
-qm__vault_mark_unprotected(const qm_op_context *ctx, const qm_vm_ref *ref,
-                           const qm_node *self, GError **error)
-{
-    g_autoptr(qm_vault) vault = NULL;
-    qm_record record;
-
-    if (!qm__vm_ref_open(ctx, ref, (uint16_t) self->id, &vault, error) ||
-        !qm__vault_acquire_off(ctx, vault, &record, error))
-        return false;
-    g_strlcpy(record.cause, qm__cause_text(QM_CAUSE_UNPROTECTED),
-              sizeof record.cause);
-    return qm__vault_amend(vault, self, &record, record.cause, error);
-}
-
 /* Call this after the disks are released. */
 static bool
 release_vault(const removal *r, GError **error)

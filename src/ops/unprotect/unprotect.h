@@ -49,9 +49,4 @@ void qm__unprotect_result_clear(qm_unprotect_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_unprotect_result,
                                  qm__unprotect_result_clear)
 
-/* So that quickmig pool recover leaves the VM alone.  REFUSED: it is not OFF.
- */
-bool qm__vault_mark_unprotected(const qm_op_context *ctx, const qm_vm_ref *ref,
-                                const qm_node *self, GError **error);
-
 #endif
