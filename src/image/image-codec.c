@@ -5,7 +5,7 @@
 #include "image-codec.h"
 
 #define DEFAULT     3 /* in levels[] */
-#define BACKOFF_MAX 32
+#define BACKOFF_MAX 64
 
 /* Each takes up to twice the CPU time of the one before. */
 static const int levels[] = {0, -7, -3, 1, 2, 3, 6};
@@ -16,22 +16,37 @@ qm__codec_level(const qm_codec_choice *c)
     return levels[DEFAULT + c->step];
 }
 
+static int
+next_step(const qm_codec_choice *c, const qm_codec_round *r)
+{
+    bool on = qm__codec_level(c) != 0;
+
+    if (on && r->stored > r->raw - r->raw / 16) /* in vain */
+        return c->link_full ? MIN(c->step, 0) : -DEFAULT;
+    if (on && r->waited < r->elapsed / 16 &&
+        r->compressing > r->elapsed / 3 * 2)
+        return c->step - 1;
+    return c->step + (c->link_full && r->waited > r->compressing &&
+                      DEFAULT + c->step + 1 < (int) G_N_ELEMENTS(levels));
+}
+
+/* A step that made it slower is taken back, and tried less and less often. */
 void
 qm__codec_judge(qm_codec_choice *c, const qm_codec_round *r)
 {
-    bool on = qm__codec_level(c) != 0;
-    bool in_vain = on && r->stored > r->raw - r->raw / 16;
-    bool cpu_bound =
-        r->waited < r->elapsed / 16 && r->compressing > r->elapsed / 3 * 2;
+    double speed = (double) r->raw / (double) MAX(r->elapsed, 1);
+    bool worse = c->step != c->last_step && speed < c->last_speed * 0.9;
 
     c->link_full = r->waited > r->elapsed / 4;
-    if (on && (cpu_bound || (in_vain && !c->link_full))) {
-        c->step = in_vain ? -DEFAULT : c->step - 1;
-        c->rest = c->backoff = CLAMP(2 * c->backoff, 1, BACKOFF_MAX);
-    } else if (c->rest > 0) {
-        c->rest--;
-    } else if (c->link_full && !in_vain && r->waited > r->compressing &&
-               DEFAULT + c->step + 1 < (int) G_N_ELEMENTS(levels)) {
-        c->step++;
+    c->last_speed = speed;
+    if (worse) {
+        c->step = c->last_step;
+        c->rest = c->backoff = CLAMP(4 * c->backoff, 4, BACKOFF_MAX);
+        return;
     }
+    c->last_step = c->step;
+    if (c->rest > 0)
+        c->rest--;
+    else
+        c->step = next_step(c, r);
 }

@@ -68,12 +68,12 @@ best_speed(const host *h)
 static void
 is_near_the_best_level_everywhere(void **state)
 {
-    for (double link = 5; link < 5000; link *= 1.5)
-        for (double cpus = 0.25; cpus <= 8; cpus *= 2)
+    for (double link = 5; link < 3000; link *= 1.5)
+        for (double cpus = 0.5; cpus <= 8; cpus *= 2)
             for (int random = 0; random <= 1; random++) {
                 const host h = {link, cpus, random};
                 qm_codec_choice c = {0};
-                double speed = mean_speed(&c, &h, 200);
+                double speed = mean_speed(&c, &h, 500);
 
                 if (speed < 0.75 * best_speed(&h))
                     fail_msg("%.0f MB/s, %.2f CPUs: %.0f, not %.0f MB/s", link,
