@@ -166,10 +166,28 @@ verb_of(const sentence *s, story_part part)
     return qm__ev_verb(s->ev, several);
 }
 
+/* That of a failed fencing is a command, which is dangerous once the node runs
+ * again. */
+static const char *
+detail_of(const qm_incident *incident, const qm_ev *ev)
+{
+    if (ev->type != QM_EV_FENCING_FAILED)
+        return ev->detail;
+    QM_EACH_IN (const qm_ev, later, incident->events)
+        if ((later->type == QM_EV_NODE_FENCED ||
+             later->level == QM_LEVEL_END) &&
+            later->time_us > ev->time_us &&
+            g_str_equal(later->subject, ev->subject))
+            return "";
+    return ev->detail;
+}
+
 static void
 write_sentence(GString *out, const qm_incident *incident, const sentence *s,
                story_part part)
 {
+    const char *detail = detail_of(incident, s->ev);
+
     if (s->subjects->len == 0)
         g_string_append(out, "The cluster");
     else if (is_boot(s->ev) && s->subjects->len > NAMES_MAX)
@@ -190,8 +208,7 @@ write_sentence(GString *out, const qm_incident *incident, const sentence *s,
                                             : "");
         write_after(out, s->longest);
     }
-    g_string_append_printf(out, "%s%s. ", *s->ev->detail != '\0' ? ": " : "",
-                           s->ev->detail);
+    g_string_append_printf(out, "%s%s. ", *detail != '\0' ? ": " : "", detail);
 }
 
 char *

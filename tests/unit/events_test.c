@@ -85,6 +85,18 @@ forty_vms_are_two_messages(void **state)
 }
 
 static void
+a_confirmed_fencing_leaves_no_advice(void **state)
+{
+    add(0, QM_EV_NODE_FAILED, "n2", NULL, NULL);
+    add(9, QM_EV_FENCING_FAILED, "n2", NULL, "confirm it");
+    check_story(
+        "n2 failed at 03:12. n2 could not be fenced at 03:12: confirm it.");
+    add(20, QM_EV_NODE_RETURNED, "n2", NULL, NULL);
+    check_story("n2 failed at 03:12. n2 could not be fenced at 03:12. n2 is "
+                "online again after 20 s.");
+}
+
+static void
 flapping_does_not_flood(void **state)
 {
     unsigned sent = 0;
@@ -286,6 +298,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(forty_vms_are_two_messages, setup),
+        cmocka_unit_test_setup(a_confirmed_fencing_leaves_no_advice, setup),
         cmocka_unit_test_setup(flapping_does_not_flood, setup),
         cmocka_unit_test_setup(a_new_problem_needs_a_new_acknowledgement,
                                setup),
