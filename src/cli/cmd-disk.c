@@ -133,7 +133,7 @@ cli_move_disk(const cli_options *o, cli_output *out, GError **error)
         !run(o, &qm__remote_move_disk, &request, &r, error))
         return false;
     text = g_strdup_printf(
-        "disk %s moved; the old one is kept, and no longer used: %s",
+        "disk %s moved; the old one is kept, and this VM no longer uses it: %s",
         request.disk, r.from);
     report(&r, request.disk, text, out);
     return true;

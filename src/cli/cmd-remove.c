@@ -29,7 +29,8 @@ cli_remove(const cli_options *o, cli_output *out, GError **error)
         return true;
     }
     g_string_append_printf(
-        out->text, "%s is removed. These are left, and no longer used:\n",
+        out->text,
+        "%s is removed. These are left; other VMs may still use them:\n",
         r.info.name);
     for (char **disk = r.disks; *disk != NULL; disk++)
         g_string_append_printf(out->text, "  %s\n", *disk);

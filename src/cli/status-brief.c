@@ -166,7 +166,8 @@ state_of(const qm_vm_report *vm, const qm_vm_status *s)
         return s->down != NULL                                 ? "DOWN"
                : vm->away != NULL && vm->away->runs_on != NULL ? "RUNNING"
                                                                : "UNKNOWN";
-    if (s->down != NULL && qm__has_owner(r))
+    if (s->down != NULL && (qm__has_owner(r) || (r->state == QM_STATE_OFF &&
+                                                 s->down->failures->len > 0)))
         return "DOWN";
     if (r->state == QM_STATE_SAVING && r->target.id != 0)
         return "MIGRATING";
