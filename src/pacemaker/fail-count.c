@@ -14,7 +14,11 @@
 #define CALL    (5 * QM_S)
 #define LOOK_MS 200
 
-#define CODE_GENERIC 1 /* OCF_ERR_GENERIC */
+/* OCF_ERR_* */
+#define CODE_GENERIC   1
+#define CODE_ARGS      2
+#define CODE_PERM      4
+#define CODE_INSTALLED 5
 
 static char *
 name_of(const char *resource, const char *operation)
@@ -200,13 +204,35 @@ qm__failed_start_find(const qm_cib *cib, const char *resource, const char *node,
                : QM_START_NOT_FAILED;
 }
 
+const qm_cib_action *
+qm__hard_failure(const qm_cib *cib, const char *resource, const char *node)
+{
+    const qm_cib_action *a =
+        qm__cib_action(cib, resource, node, "last_failure");
+
+    return a != NULL && (a->rc == CODE_ARGS || a->rc == CODE_PERM ||
+                         a->rc == CODE_INSTALLED)
+               ? a
+               : NULL;
+}
+
 bool
-qm__failed_start_clear(const char *resource, const char *node, int64_t deadline,
-                       GError **error)
+qm__probe_lacked_agent(const qm_cib *cib, const char *resource,
+                       const char *node)
+{
+    const qm_cib_action *a = qm__hard_failure(cib, resource, node);
+
+    return a != NULL && a->rc == CODE_INSTALLED && a->interval_ms == 0 &&
+           qm__same(a->operation, "monitor");
+}
+
+bool
+qm__failure_clear(const char *resource, const char *node, const char *operation,
+                  int64_t deadline, GError **error)
 {
     const char *argv[] = {"crm_resource", "--cleanup", "--resource",  resource,
-                          "--node",       node,        "--operation", "start",
+                          "--node",       node,        "--operation", operation,
                           "--force",      NULL};
 
-    return qm__tool_check(argv, NULL, "clear a failed start", deadline, error);
+    return qm__tool_check(argv, NULL, "clear a failure", deadline, error);
 }

@@ -47,9 +47,16 @@ bool qm__start_may_be_retried(const qm_cib *cib, const char *resource);
 /* Has the administrator told Pacemaker how to retry the starts of this existing
  * resource?  Pure. */
 bool qm__retries_are_configured(const qm_cib *cib, const char *resource);
-/* Clears a start's failure.  Other fail counts stay, also those of its group.
- */
-bool qm__failed_start_clear(const char *resource, const char *node,
-                            int64_t deadline, GError **error);
+/* A failure after which Pacemaker does not try @node again, whatever its fail
+ * count is; NULL: none.  Pure. */
+const qm_cib_action *
+qm__hard_failure(const qm_cib *cib, const char *resource, const char *node);
+/* Is that a probe for which the agent was not installed?  Pure. */
+bool qm__probe_lacked_agent(const qm_cib *cib, const char *resource,
+                            const char *node);
+/* Clears the failure of one @operation without an interval.  Other fail counts
+ * stay, also those of its group. */
+bool qm__failure_clear(const char *resource, const char *node,
+                       const char *operation, int64_t deadline, GError **error);
 
 #endif

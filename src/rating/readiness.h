@@ -61,16 +61,6 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_readiness, qm__readiness_free)
 /* Never NULL; belongs to @readiness. */
 const qm_rehearsal *qm__readiness_get(const qm_readiness *readiness,
                                       const char *node, const char *resource);
-/* The nodes that @resource can fail over to, sorted: online, not @owner (may be
- * NULL), ready, and without an objection from their periodic check.  Location
- * constraints are not considered.  The caller frees. */
-GStrv qm__readiness_nodes(const qm_readiness *readiness, const char *resource,
-                          const char *owner);
-/* "can fail over to n2, n3", "cannot fail over: the rehearsal failed on n2, n3"
- * or "failover is not verified".  The caller frees. */
-char *qm__readiness_summary(const qm_readiness *readiness, const char *resource,
-                            const char *owner);
-
 /* The attribute's value.  @results: resource to qm_rehearsal.  @interval_s:
  * between automatic rehearsals; 0: they are off.  The caller frees. */
 char *qm__rehearsals_format(GHashTable *results, int64_t interval_s);

@@ -107,10 +107,33 @@ patch_n3() {
 n3 is in standby.*n3 left.*n3 joined.*n3 is out of standby"
 }
 
+fails_over_to_n3() { # true|false
+    [[ $(on n1 quickmig verify vm1 --json | jq '.vms[0].can_fail_over_to | any(. == "n3")') == "$1" &&
+        $(on n1 quickmig status vm1 --json | jq '[.. | objects | select(.node? == "n3" and
+            .state? == "ready")] | length > 0') == "$1" ]]
+}
+
+# As if it had joined before quickmig was installed.
+probed_without_the_agent() {
+    local agent=/usr/lib/ocf/resource.d/quickmig/VirtualMachine
+    on n1 quickmig move vm1 n1 --yes
+    on n3 mv $agent $agent.away
+    on n1 crm_resource --refresh --resource vm1 --node n3
+    lab_wait_until 60 fails_over_to_n3 false || die "a failover to n3 is promised"
+    on n3 mv $agent.away $agent
+    lab_wait_until 150 fails_over_to_n3 true || die "the failed probe stays"
+    vm_same_boot vm1
+    on n1 quickmig drain n2 --yes
+    lab kill n1
+    vm_other_boot vm1
+    [[ $(vm_node vm1) == n3 ]] || die "vm1 is not on n3"
+}
+
 two_nodes_up
 on n1 quickmig pool add vms $SHARED/vaults
 protect vm1
 follow_guide
 patch_n3
 vm_same_boot vm1
+probed_without_the_agent
 say ok

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 
 CHANGES='cluster_(tell|change|publish_capacity)|nfs_publish|node_set_[a-z]+'
 CHANGES+='|resource_(set|unset|refresh|reprobe|fail)|failure_report|moves_finish'
-CHANGES+='|failed_start_clear|own_fencing_request|probe_duplicates?_(remove|settle)|draft_commit'
+CHANGES+='|failure_clear|own_fencing_request|probe_duplicates?_(remove|settle)|draft_commit'
 CHANGES+='|cib_(apply|patch|remove(_all)?)|stop_hold_(set|remove)|placement_(stop|clear|forgive)'
 CHANGES+='|attributes_write_ahead|draft_commit_if|temporary_(set|stop|end_orders|remove_expired)'
 CHANGES+='|op_(move(_all)?|balance|drain|undrain)|size_follow'

@@ -32,24 +32,19 @@ add_node(GString *cib, const char *name, const char *results, const char *more)
         text, more);
 }
 
-/* The VM runs on n1.  @more: other attributes of n3. */
-static void
-expect(const char *n2, const char *n3, const char *more, int64_t now,
-       const char *summary)
+static bool
+is_green(const char *results, int64_t now)
 {
     g_autoptr(GString) cib = g_string_new("<cib><status>");
     g_autoptr(qm_readiness) r = NULL;
     g_autoptr(qm_told) told = NULL;
-    g_autofree char *text = NULL;
 
     add_node(cib, "n1", PASSED, "");
-    add_node(cib, "n2", n2, "");
-    add_node(cib, "n3", n3, more);
+    add_node(cib, "n2", results, "");
     told = qm__told_read(cib_of(g_string_append(cib, "</status></cib>")->str));
     r = qm__readiness_read(told, now);
-    text = qm__readiness_summary(r, "vm", "n1");
-    assert_string_equal(text, summary);
     assert_non_null(qm__readiness_get(r, "n9", "vm")->reason);
+    return qm__rehearsal_is_ready(qm__readiness_get(r, "n2", "vm"));
 }
 
 static void
@@ -66,17 +61,11 @@ only_a_current_pass_is_green(void **state)
         RESULT("\"state\":\"failed\",\"outdated\":true"),
     };
 
-    expect(PASSED, PASSED, "", NOW + DAY, "can fail over to n2, n3");
-    expect(PASSED, PASSED, "", NOW + 3 * DAY, "failover is not verified");
-    expect(PASSED, FAILED, "", NOW, "can fail over to n2");
-    expect(PASSED, PASSED, "<nvpair name='standby' value='on'/>", NOW,
-           "can fail over to n2");
-    expect(PASSED, PASSED, "<nvpair name='quickmig-eligible-vm' value='last'/>",
-           NOW, "can fail over to n2");
-    expect(FAILED, FAILED, "", NOW,
-           "cannot fail over: the rehearsal failed on n2, n3");
+    assert_true(is_green(PASSED, NOW + DAY));
+    assert_false(is_green(PASSED, NOW + 3 * DAY));
+    assert_false(is_green(FAILED, NOW));
     for (size_t i = 0; i < G_N_ELEMENTS(not_green); i++)
-        expect(FAILED, not_green[i], "", NOW, "failover is not verified");
+        assert_false(is_green(not_green[i], NOW));
 }
 
 /* Pacemaker's tools take the value as one argument, of 128 KiB at most. */

@@ -52,14 +52,17 @@ retry_start(const qm_pass *p, qm_pass_vm *vm, GError **error)
     int64_t deadline = qm__deadline_in(QM_PASS_CALL);
     qm_vm_view *v = &vm->view;
     bool unsettled = vm->wait != NULL && vm->wait->unsettled;
+    bool probe = v->failed == QM_FAILED_PROBE;
 
-    qm__notice("%s: %s: clearing its failed start on this node", v->resource,
+    qm__notice("%s: %s: clearing its failed %s on this node", v->resource,
                v->failed == QM_FAILED_OUTAGE ? "its storage is reachable again"
-                                             : "trying again");
+                                             : "trying again",
+               probe ? "probe" : "start");
     if (!(unsettled && !v->active
               ? qm__resource_reprobe(v->resource, deadline, error)
-              : qm__failed_start_clear(v->resource, p->self.name, deadline,
-                                       error)))
+              : qm__failure_clear(v->resource, p->self.name,
+                                  probe ? "monitor" : "start", deadline,
+                                  error)))
         return false;
     if (unsettled)
         v->memo.settled = vm->wait->failed_at;

@@ -112,7 +112,7 @@ may_retry_start(qm_node_view *node, qm_vm_view *vm)
         return is_due(&m->start, true, node->now) &&
                storage_is_back(vm, node->now);
     }
-    m->had_obstacle |= vm->obstacle;
+    m->had_obstacle |= vm->obstacle || vm->failed == QM_FAILED_PROBE;
     gone = m->had_obstacle && !vm->obstacle;
     if (gone || needed)
         again_in(node, WATCH_S);

@@ -21,6 +21,7 @@ typedef enum {
     QM_FAILED_UNKNOWN, /* Pacemaker has no result at the moment */
     QM_FAILED_OUTAGE,
     QM_FAILED_OTHER,
+    QM_FAILED_PROBE, /* before quickmig was installed here */
 } qm_failed_start;
 
 typedef enum {

@@ -165,6 +165,8 @@ find_failed_start(const qm_pass *p, qm_pass_vm *vm)
     qm_start_result start = qm__failed_start_find(p->cib, id, self, false);
     const qm_storage_wait *wait = vm->wait;
 
+    if (qm__probe_lacked_agent(p->cib, id, self))
+        return QM_FAILED_PROBE;
     if (start == QM_START_UNDECIDED)
         return wait != NULL || vm->view.memo.start.since != 0
                    ? QM_FAILED_UNKNOWN

@@ -10,7 +10,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "hints/peer.h"
-#include "rating/capacity.h"
+#include "ops/diagnose/failover-status.h"
 #include "ops/registry.h"
 #include "verify.h"
 #include "ops/lookup/vm-report.h"
@@ -78,18 +78,13 @@ qm__verify_result_clear(qm_verify_result *result)
 static void
 read_owners(verification *v)
 {
-    g_autoptr(qm_capacity) placed =
-        qm__capacity_read(v->now.cib, v->now.monitor);
-
     QM_EACH_IN (qm_verified_vm, vm, v->vms) {
-        g_clear_pointer(&vm->owner, g_free);
-        QM_EACH_IN (const qm_capacity_user, user, placed->users) {
-            const qm_capacity_node *node =
-                user->node >= 0 ? placed->nodes->pdata[user->node] : NULL;
+        const qm_status_rsc *r =
+            qm__status_primitive(v->now.monitor, vm->resource);
 
-            if (node != NULL && strcmp(user->id, vm->resource) == 0)
-                vm->owner = g_strdup(node->name);
-        }
+        g_free(vm->owner);
+        vm->owner =
+            r != NULL && r->nodes != NULL ? g_strdup(r->nodes->name) : NULL;
     }
 }
 
@@ -99,8 +94,7 @@ read_cluster(verification *v, GError **error)
     qm__snapshot_clear(&v->now);
     if (!qm__snapshot_read(v->ctx, &v->now, error))
         return false;
-    v->now.told = qm__told_read(v->now.cib);
-    v->now.readiness = qm__readiness_read(v->now.told, g_get_real_time());
+    qm__snapshot_add_reports(v->ctx, &v->now);
     read_owners(v);
     return true;
 }
@@ -298,6 +292,23 @@ await_results(verification *v, GError **error)
     return true;
 }
 
+/* A rehearsal does not show whether Pacemaker would use its node. */
+static void
+summarize(const verification *v, qm_verified_vm *vm)
+{
+    const qm_status_rsc *r = qm__status_primitive(v->now.monitor, vm->resource);
+    g_autoptr(qm_failover_status) f =
+        r != NULL ? qm__failover_status_of(&v->now, r) : NULL;
+    g_autoptr(GStrvBuilder) ready = g_strv_builder_new();
+
+    if (f != NULL && f->state == QM_FAILOVER_READY)
+        QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
+            if (n->state == QM_FAILOVER_READY)
+                g_strv_builder_add(ready, n->node);
+    vm->ready = g_strv_builder_end(ready);
+    vm->summary = g_strdup(f != NULL ? f->text : "its resource is gone");
+}
+
 /* With --node, a VM that runs there has nothing to prove. */
 static void
 conclude(verification *v, qm_verified_vm *vm, bool one_node)
@@ -314,9 +325,7 @@ conclude(verification *v, qm_verified_vm *vm, bool one_node)
         g_ptr_array_add(vm->nodes, n);
     }
     vm->ok &= one_node || vm->nodes->len > 0;
-    vm->ready = qm__readiness_nodes(v->now.readiness, vm->resource, vm->owner);
-    vm->summary =
-        qm__readiness_summary(v->now.readiness, vm->resource, vm->owner);
+    summarize(v, vm);
 }
 
 bool

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "blocker.h"
 #include "ops/cluster/dependencies.h"
+#include "pacemaker/fail-count.h"
 #include "pacemaker/model/published.h"
 
 typedef struct {
@@ -184,6 +185,18 @@ banned(const subject *s, const char *node)
 static qm_blocker *
 failed_before(const subject *s, const char *node)
 {
+    const qm_cib_action *hard = qm__hard_failure(s->cib, s->id, node);
+
+    if (hard != NULL)
+        return qm__blocker_new(
+            QM_BLOCKER_INELIGIBLE,
+            g_strdup(
+                qm__probe_lacked_agent(s->cib, s->id, node)
+                    ? "quickmig was not installed there when Pacemaker probed "
+                      "it"
+                    : "it has failed there, and Pacemaker does not try again"),
+            g_strdup_printf("crm_resource --cleanup --resource %s --node %s",
+                            s->id, node));
     QM_EACH (f, s->monitor->facts)
         if (f->kind == QM_STATUS_THRESHOLD && qm__same(f->resource, s->id) &&
             qm__same(f->node, node))

@@ -99,7 +99,7 @@ add_nodes(qm_failover_status *status, const qm_snapshot *s,
         qm_failover_node n = {
             .time = r->time, .conclusive = r->state != QM_REHEARSAL_UNVERIFIED};
 
-        if (strcmp(*name, status->owner) == 0)
+        if (qm__same(*name, status->owner))
             continue;
         n.node = g_strdup(*name);
         n.inspected = g_strdup(r->inspected);
@@ -209,13 +209,19 @@ qm_failover_status *
 qm__failover_status_new(const qm_snapshot *s, const char *resource)
 {
     const qm_status_rsc *n = qm__status_primitive(s->monitor, resource);
-    const qm_status_node *at = n != NULL ? n->nodes : NULL;
+
+    return n != NULL && n->nodes != NULL ? qm__failover_status_of(s, n) : NULL;
+}
+
+qm_failover_status *
+qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
+{
+    const char *resource = n->id;
+    const qm_status_node *at = n->nodes;
     char *owner = at != NULL ? g_strdup(at->name) : NULL;
     g_autofree char *cause = NULL;
     qm_failover_status *status;
 
-    if (owner == NULL)
-        return NULL;
     status = g_new0(qm_failover_status, 1);
     status->owner = owner;
     status->nodes = g_array_new(FALSE, FALSE, sizeof(qm_failover_node));
@@ -223,7 +229,7 @@ qm__failover_status_new(const qm_snapshot *s, const char *resource)
     add_nodes(status, s, resource);
     cause = configured_cause(s, n);
     status->configured = cause != NULL;
-    if (cause == NULL && !status->general && loses_quorum(s, at))
+    if (cause == NULL && !status->general && at != NULL && loses_quorum(s, at))
         cause = g_strdup_printf("without %s, the cluster has no quorum", owner);
     if (cause != NULL) {
         status->general = true;

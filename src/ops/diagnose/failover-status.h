@@ -46,6 +46,9 @@ typedef struct {
 /* NULL: @resource does not run.  @snapshot needs its reports. */
 qm_failover_status *
 qm__failover_status_new(const qm_snapshot *snapshot, const char *resource);
+/* The same, also if it does not run: it has no owner then. */
+qm_failover_status *
+qm__failover_status_of(const qm_snapshot *snapshot, const qm_status_rsc *vm);
 /* No node can be used, whatever their own states are. */
 void qm__failover_status_exclude(qm_failover_status *status, const char *cause,
                                  const char *fix);
