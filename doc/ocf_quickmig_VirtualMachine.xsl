@@ -183,9 +183,9 @@ the VM runs here.
 .TP
 .B 1
 Failed, or unknown.
-When libvirtd does not answer, or the record contradicts
-what runs here, a monitor returns this and never "not running".
-An unreadable vault does not fail the monitor of a guest that runs and has its disks.
+A monitor that cannot tell whether the VM runs, or finds that the record contradicts
+what runs here, returns this and never "not running".
+Neither an unreadable vault nor a libvirtd that does not answer fails the monitor of a guest that runs and has its disks.
 .TP
 .B 2
 Not called with exactly one argument.
