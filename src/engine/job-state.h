@@ -11,7 +11,6 @@
 #include "base/mounts.h"
 #include "base/runtime.h"
 #include "engine.h"
-#include "engine/state/copy-scheduler.h"
 #include "hints/hints.h"
 #include "image/image.h"
 #include "virt/live.h"
@@ -19,6 +18,7 @@
 typedef struct qm_early qm_early;
 typedef struct qm_transport qm_transport;
 typedef struct qm_link qm_link;
+typedef struct qm_ticket qm_ticket;
 typedef struct qm_turn qm_turn;
 
 /* Any job: its phase, and how it yields; see give-way.h. */

@@ -16,7 +16,7 @@
 #include "base/timeouts.h"
 #include "engine/engine-private.h"
 #include "engine/job-record.h"
-#include "engine/migrate/queue-wait.h"
+#include "engine/migrate/vault/save-window.h"
 
 static const uint8_t uuid[QM_UUID_LEN] = {1, 2, 3};
 #define DEADLINE INT64_C(123456789012)

@@ -14,6 +14,7 @@
 #include "engine/outage/libvirt-outage.h"
 #include "engine/migrate/transport.h"
 #include "engine/definition/disk-sources.h"
+#include "engine/state/copy-scheduler.h"
 #include "engine/state/queue.h"
 
 #define MOUNT_AT_MOST (10 * QM_S) /* it is being mounted at this moment */

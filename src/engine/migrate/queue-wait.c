@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include "queue-wait.h"
 #include "engine/job-record.h"
-#include "base/crash.h"
 #include "base/fail.h"
 #include "engine/give-way.h"
 #include "engine/engine-private.h"
@@ -96,28 +95,4 @@ void
 qm__engine_end_turn(qm_engine *e)
 {
     g_clear_pointer(&e->job.turn, qm__turn_end);
-}
-
-bool
-qm__engine_may_finish(qm_engine *e)
-{
-    qm_migration_state *m = &e->migration;
-
-    if (!m->precopy || m->asked)
-        return true;
-    m->asked = qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, NULL);
-    if (m->asked) {
-        QM_CRASH_POINT("precopy-asked");
-        qm__job_enter(e, QM_JOB_PRECOPY_AWAITED);
-    }
-    return m->asked;
-}
-
-/* The turn also stands for its share of a bandwidth limit. */
-void
-qm__precopy_wait(qm_engine *e)
-{
-    if (e->save.limit.until == 0)
-        qm__engine_end_turn(e);
-    qm__hints_phase(e->migration.hints, QM_PHASE_WAIT, NULL);
 }

@@ -16,10 +16,4 @@ bool qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline,
 /* The copy is over: somebody else's turn. */
 void qm__engine_end_turn(qm_engine *e);
 
-/* False for a pre-copy that migrate_to has not asked to finish yet. */
-bool qm__engine_may_finish(qm_engine *e);
-/* It has nothing to do until then: reports that, and leaves its turn to the
- * next VM. */
-void qm__precopy_wait(qm_engine *e);
-
 #endif

@@ -21,6 +21,7 @@
 #include "engine/migrate/direct/switchover.h"
 #include "transport.h"
 #include "engine/job-record.h"
+#include "engine/state/copy-scheduler.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "engine/access/vault/image-readers.h"
 

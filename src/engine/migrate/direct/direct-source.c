@@ -18,6 +18,7 @@
 #include "domain/edit/netmap.h"
 #include "domain/edit/tpm.h"
 #include "engine/give-way.h"
+#include "engine/state/copy-scheduler.h"
 #include "virt/qemu-log.h"
 #include "virt/ssh-tunnel.h"
 #include "engine/access/file/file-owners.h"

@@ -25,7 +25,7 @@
 #include "image/stream-head.h"
 #include "incoming.h"
 #include "save-start.h"
-#include "engine/migrate/queue-wait.h"
+#include "save-window.h"
 #include "engine/migrate/transport.h"
 #include "engine/job-record.h"
 #include "engine/give-way.h"

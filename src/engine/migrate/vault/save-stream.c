@@ -22,7 +22,6 @@
 #include "base/urgent.h"
 #include "image/image-crew.h"
 #include "image/stream.h"
-#include "engine/migrate/queue-wait.h"
 #include "engine/migrate/transport.h"
 #include "save-start.h"
 #include "save-window.h"

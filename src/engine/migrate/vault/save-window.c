@@ -3,7 +3,9 @@
 #include "config.h"
 #include <inttypes.h>
 #include "base/crash.h"
-#include "engine/migrate/queue-wait.h"
+#include "engine/give-way.h"
+#include "engine/job-record.h"
+#include "engine/state/queue.h"
 #include "hints/pace.h"
 #include "save-window.h"
 
@@ -13,6 +15,30 @@
 #define FAR      4 /* times as much: a new pass has begun */
 #define STALLED  (500 * QM_MS) /* it loses its place in line */
 #define TIME_MIN (100 * QM_MS) /* the first bytes come from pipes */
+
+bool
+qm__engine_may_finish(qm_engine *e)
+{
+    qm_migration_state *m = &e->migration;
+
+    if (!m->precopy || m->asked)
+        return true;
+    m->asked = qm__job_is_asked(qm__engine_uuid(e), QM_SLOT_GUEST, NULL);
+    if (m->asked) {
+        QM_CRASH_POINT("precopy-asked");
+        qm__job_enter(e, QM_JOB_PRECOPY_AWAITED);
+    }
+    return m->asked;
+}
+
+/* The turn also stands for its share of a bandwidth limit. */
+void
+qm__precopy_wait(qm_engine *e)
+{
+    if (e->save.limit.until == 0)
+        g_clear_pointer(&e->job.turn, qm__turn_end);
+    qm__hints_phase(e->migration.hints, QM_PHASE_WAIT, NULL);
+}
 
 uint64_t
 qm__save_window_rate(const qm_save_window *w)

@@ -8,6 +8,7 @@
  * by not reading its stream: QEMU then can neither end nor pause the guest.
  */
 #include "engine/engine-private.h"
+#include "engine/state/copy-scheduler.h"
 
 /* Zeroed.  Times are monotonic µs. */
 typedef struct {
@@ -19,6 +20,12 @@ typedef struct {
     uint64_t own_bytes; /* those that came while it had the link, */
     int64_t own_time;   /* in so much time */
 } qm_save_window;
+
+/* False for a pre-copy that migrate_to has not asked to finish yet. */
+bool qm__engine_may_finish(qm_engine *e);
+/* It has nothing to do until then: reports that, and leaves its turn to the
+ * next VM. */
+void qm__precopy_wait(qm_engine *e);
 
 /* Before more is read.  @left: bytes of QEMU's pass; @paused: the guest is, or
  * is about to be. */
