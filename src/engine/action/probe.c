@@ -23,6 +23,7 @@
 #include "engine/state/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/boot/watermark.h"
+#include "engine/integrity/disk-fingerprints.h"
 #include "storage/scsi/reservation.h"
 #include "engine/migrate/dead-worker.h"
 #include "engine/outage/lost-disks.h"
@@ -285,5 +286,6 @@ qm__engine_probed(qm_engine *e)
     if (e->vault == NULL)
         return;
     qm__watermark_publish(e);
+    qm__fingerprint_probed(e);
     qm__note_remove(qm__engine_uuid(e), QM_NOTE_ARRIVING);
 }

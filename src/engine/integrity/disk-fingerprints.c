@@ -26,6 +26,8 @@
 #define START_PART 4 /* of a start's timeout is for reading whole disks */
 /* Of a migration's memory: more than the longest delay between two starts. */
 #define TRUSTED_FOR (15 * 60 * QM_S)
+#define CLOCK_ERROR (24 * 3600 * QM_S) /* more than any wrong time zone */
+#define PROBED      "probed" /* note: the first image ID seen in this boot */
 
 static qm_disk_host
 host_of(const qm_engine *e)
@@ -270,14 +272,34 @@ needs_proof(qm_engine *e)
            (e->params.stop_by_cause || e->params.stop_action != QM_STOP_SAVE);
 }
 
-/* The memory is a migration's, and neither node has stopped the VM since. */
+void
+qm__fingerprint_probed(const qm_engine *e)
+{
+    g_autofree char *seen = qm__note_read(qm__engine_uuid(e), PROBED);
+    g_autofree char *text = g_strdup_printf("%" PRIu64, e->record.image_id);
+
+    if (seen == NULL && e->record.sequence != 0) /* else its limit is shorter */
+        (void) qm__note_write(qm__engine_uuid(e), PROBED, text, NULL);
+}
+
+/* The memory is a migration's, and neither node has stopped the VM since.  A
+ * node that was up at that migration takes part in its recovery, and a wrong
+ * clock must not prevent that. */
 static bool
 is_abandoned(const qm_engine *e, const qm_fingerprints *stored)
 {
-    return stored->image_id != e->record.image_id &&
-           (e->record.target.id != 0 ||
-            e->record.state == QM_STATE_RESTORING) &&
-           g_get_real_time() - e->record.time_us > TRUSTED_FOR;
+    const qm_record *r = &e->record;
+    g_autofree char *seen = NULL;
+    bool was_up;
+
+    if (stored->image_id == r->image_id ||
+        qm__same(e->action, "migrate_from") ||
+        (r->target.id == 0 && r->state != QM_STATE_RESTORING))
+        return false;
+    seen = qm__note_read(qm__engine_uuid(e), PROBED);
+    was_up = seen != NULL && g_ascii_strtoull(seen, NULL, 10) < r->image_id;
+    return ABS(g_get_real_time() - r->time_us) >
+           (was_up ? CLOCK_ERROR : TRUSTED_FOR);
 }
 
 static qm_fingerprints *

@@ -21,6 +21,8 @@ void qm__fingerprint_before_commit(qm_engine *e);
 /* At the end of a stop that leaves the VM saved, also of one after a failed
  * start: stores what the fingerprint still lacks. */
 void qm__fingerprint_store(qm_engine *e);
+/* After a probe has read the record: later migrations happen in this boot. */
+void qm__fingerprint_probed(const qm_engine *e);
 /* Before a restore.  QM_FAULT_IMAGE: a disk has changed.  If it may have:
  * REFUSED with QM_FAULT_HOST, until qm__fingerprint_confirm(). */
 bool qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error);
