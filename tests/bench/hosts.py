@@ -114,8 +114,8 @@ class Host:
         """All VMs are saved, and then resumed on their node."""
         self.run("crm_standby", "-N", self.other, "-v", "on")
         before, cpu, began = self.sent(), CpuTime(), time.time()
-        for step, value in ("stop", "true"), ("start", "false"):
-            self.run(*(("quickmig", "cluster", step, "--yes")
+        for step, value in ("stop --yes", "true"), ("start", "false"):
+            self.run(*(("quickmig", "cluster", *step.split())
                        if how == "quickmig" else
                        ("crm_attribute", "-n", "stop-all-resources", "-v",
                         value)))
