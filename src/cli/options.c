@@ -21,6 +21,11 @@
 static const cli_option help_option =
     CLI_OPTION("help", 'h', NONE, help, NULL, "print this help");
 
+/* For scripts that pass it to every command, also to one that asks nothing. */
+static gboolean unasked;
+static const GOptionEntry yes_entry[2] = {
+    {.long_name = "yes", .short_name = 'y', .arg_data = &unasked}};
+
 /* The sections of --help, with the first word of each command.  A command
  * that none of them names is listed last. */
 static const struct {
@@ -205,6 +210,7 @@ build_group(const cli_command *command, cli_options *options,
         add_entry(group, &command->options[i], options,
                   (char **) &numbers->pdata[i]);
     add_entry(group, &help_option, options, NULL);
+    g_option_group_add_entries(group, yes_entry);
     return group;
 }
 

@@ -136,6 +136,18 @@ parses_options(void **state)
 }
 
 static void
+every_command_takes_yes(void **state)
+{
+    g_autoptr(cli_options) asks = NULL, silent = NULL;
+
+    assert_true(parse(2, "web -y", &asks, NULL));
+    assert_true(asks->yes);
+    assert_true(parse(1, "--yes web", &silent, NULL));
+    assert_false(silent->yes);
+    assert_string_equal(silent->args[0], "web");
+}
+
+static void
 options_may_come_in_any_order(void **state)
 {
     g_autoptr(cli_options) o = NULL;
@@ -345,6 +357,7 @@ main(void)
         cmocka_unit_test(refuses_unknown_commands),
         cmocka_unit_test(refuses_no_command),
         cmocka_unit_test(parses_options),
+        cmocka_unit_test(every_command_takes_yes),
         cmocka_unit_test(options_may_come_in_any_order),
         cmocka_unit_test(the_same_name_is_a_flag_or_takes_a_file),
         cmocka_unit_test(two_dashes_end_the_options),
