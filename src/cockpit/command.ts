@@ -7,7 +7,7 @@
  * (run) has a session of its own: a move or a drain goes on when the page is
  * closed, and interrupt() is Ctrl-C.
  */
-import { CommandError, Lines, readAnswer } from "./model/answer.ts";
+import { CommandError, Lines, readAnswer, warningsIn } from "./model/answer.ts";
 import type { Ending } from "./model/answer.ts";
 import { hostsIn, LEFT, readSent, stepText } from "./model/leave.ts";
 import type { SendResult } from "./model/leave.ts";
@@ -17,19 +17,26 @@ import type { JobsReport } from "./model/report.ts";
 export interface Running<T> {
     answer: Promise<T>;
     stop: () => void;
+    /** complete once it has answered */
+    warnings?: string[];
 }
 
 /* Cockpit's promises differ from JavaScript's: what a handler of theirs throws is
  * lost. */
 function collect(args: string[], onText: (text: string) => void, input?: string):
-{ ended: Promise<Ending | null>; close: () => void } {
+{ ended: Promise<Ending | null>; warnings: string[]; close: () => void } {
+    const warnings: string[] = [];
     const process = cockpit.spawn(args, { superuser: "require", err: "message" }).stream(onText);
     if (input !== undefined)
         void process.input(input);
     return {
         ended: new Promise(resolve => {
-            void process.then(() => { resolve(null); }, (ending: unknown) => { resolve(ending as Ending); });
+            void process.then((_output: string, errors?: string) => {
+                warnings.push(...warningsIn(errors ?? ""));
+                resolve(null);
+            }, (ending: unknown) => { resolve(ending as Ending); });
         }),
+        warnings,
         close: () => { process.close("cancelled"); },
     };
 }
@@ -83,6 +90,7 @@ function runProgram(program: string[], read: (output: string, ending: Ending | n
     });
     return {
         answer: process.ended.then(ending => read(output.slice(output.indexOf("\n") + 1), ending)),
+        warnings: process.warnings,
         stop: () => {
             const pid = /^(\d+)\n/.exec(output)?.[1];
             if (pid !== undefined)

@@ -20,6 +20,8 @@ export interface Task {
     /** of a task that is done; else how far it is, if it tells */
     text: string;
     error: CommandError | null;
+    /** of a task that is done */
+    warnings?: string[];
     /** a dialog shows it */
     watched: boolean;
     stop: () => void;
@@ -64,7 +66,7 @@ function follow<T>(id: number, key: string, title: string, running: Running<T>, 
     change([...tasks.filter(t => t.key !== key || t.state === "running"),
         { id, key, title, state: "running", text: "", error: null, watched: false, stop: running.stop }]);
     running.answer.then(told).then(
-        text => { update(id, { state: "done", text }); },
+        text => { update(id, { state: "done", text, warnings: running.warnings ?? [] }); },
         (error: unknown) => { update(id, { state: "failed", error: asError(error) }); });
     return id;
 }

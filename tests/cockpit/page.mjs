@@ -175,7 +175,12 @@ const steps = {
         await button(page, "Set the schedule").click();
         await dialog.getByLabel("Backup directory").fill(directory);
         await dialog.getByLabel("Bandwidth").fill("50M");
-        await submit(dialog, "Set the schedule", "The schedule is set");
+        await dialog.getByLabel("Time").fill("2am");
+        await button(dialog, "Set the schedule").click();
+        await dialog.getByRole("heading", { name: /2am/ }).waitFor();
+        await dialog.getByLabel("Time").fill("02:00");
+        await dialog.getByLabel("VMs to leave out").fill("nosuch");
+        await submit(dialog, "Set the schedule", "the cluster has no resource nosuch to exclude");
         await page.getByText(`Backups go to ${directory}`).waitFor({ timeout: LONG });
         await button(page, "Rehearse a restore").first().click();
         await page.locator("table").getByText("no agent to ask").waitFor({ timeout: LONG });
@@ -460,6 +465,11 @@ const steps = {
         await button(page, "Acknowledge").waitFor({ state: "detached" });
     },
 
+    async noCluster(page) {
+        await page.getByRole("heading", { name: "The cluster is not responding", exact: true }).waitFor();
+        say(await page.getByRole("main").innerText());
+    },
+
     async doctor(page) {
         await go(page, "Doctor");
         await page.getByRole("status").getByText(/error/).waitFor();
@@ -479,7 +489,8 @@ page.on("pageerror", error => faults.push(String(error)));
 let code = 0;
 try {
     await page.goto(PAGE_URL);
-    await button(page, "Protect a VM").waitFor();
+    if (step !== "noCluster")
+        await button(page, "Protect a VM").waitFor();
     await steps[step](page, ...args);
 } catch (error) {
     process.stderr.write(`${step}: ${error}\nThe page says:\n${await page.locator("body").innerText()}\n`);

@@ -24,4 +24,9 @@ for event in 'first created' 'reverted to snapshot' 'first deleted' 'backed up' 
 done
 [[ $(vm_record web-clone state) == OFF ]] || die "there is no clone"
 prints bandwidth=50M on n2 quickmig schedule show || die "there is no schedule"
+
+say "--- without Pacemaker, the page shows the error alone"
+lab pacemaker n1 stop
+page noCluster
+[[ $SAID != *"last known state"* ]] || die "it shows a state that it has never known"
 say "ok"

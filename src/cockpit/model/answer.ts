@@ -72,6 +72,11 @@ export function readAnswer<T>(output: string, ending: Ending | null, command = "
     return value as T;
 }
 
+/** @errors: what a command has written to its standard error. */
+export function warningsIn(errors: string): string[] {
+    return errors.match(/(?<=^quickmig: warning: ).+/gm) ?? [];
+}
+
 /** Cuts a stream of text into its lines, however it arrives. */
 export class Lines {
     private rest = "";

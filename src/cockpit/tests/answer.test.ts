@@ -2,7 +2,7 @@
 // Copyright (C) 2026 the quickmig authors
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandError, Lines, readAnswer, withoutOptions } from "../model/answer.ts";
+import { CommandError, Lines, readAnswer, warningsIn, withoutOptions } from "../model/answer.ts";
 
 function codeOf(read: () => unknown): string {
     try {
@@ -46,4 +46,9 @@ test("messages lose their command-line options", () => {
     assert.equal(withoutOptions("the new LUN holds data; --force overwrites it"), "the new LUN holds data");
     assert.equal(withoutOptions("it has to be restarted: --restart does that"), "it has to be restarted");
     assert.equal(withoutOptions("a--b is off"), "a--b is off");
+});
+
+test("warnings are told from progress", () => {
+    assert.deepEqual(warningsIn("web: saving\nquickmig: warning: a: b\nquickmig: warning: c"), ["a: b", "c"]);
+    assert.deepEqual(warningsIn("web: no quickmig: warning: here\n"), []);
 });

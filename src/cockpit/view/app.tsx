@@ -14,7 +14,7 @@ import { conditionOf } from "../model/node.ts";
 import type { Job } from "../model/report.ts";
 import { _ } from "../model/text.ts";
 import { usePlace } from "../place.ts";
-import { dismiss, useTasks } from "../tasks.ts";
+import { dismiss, type Task, useTasks } from "../tasks.ts";
 import { BackupsPage } from "./backups.tsx";
 import { DoctorPage } from "./doctor.tsx";
 import { EventsPage, IncidentBanners } from "./events.tsx";
@@ -45,14 +45,22 @@ const PARTS: Part[] = [
     { name: "doctor", title: () => _("Doctor"), show: () => <DoctorPage /> },
 ];
 
+/** Only a success goes away by itself. */
+function variantOf(task: Task): "success" | "warning" | "danger" {
+    if (task.state !== "done")
+        return "danger";
+    return task.warnings?.length ? "warning" : "success";
+}
+
 function Outcomes() {
     return (
         <AlertGroup isToast isLiveRegion>
             {useTasks().filter(task => task.state !== "running" && !task.watched).map(task =>
-                <Alert key={task.id} variant={task.state === "done" ? "success" : "danger"}
+                <Alert key={task.id} variant={variantOf(task)}
                         title={task.state === "done" ? task.text : task.title}
                         actionClose={<AlertActionCloseButton onClose={() => { dismiss(task.id); }} />}
-                        {...task.state === "done" && { timeout: 10_000, onTimeout: () => { dismiss(task.id); } }}>
+                        {...variantOf(task) === "success" && { timeout: 10_000, onTimeout: () => { dismiss(task.id); } }}>
+                    {task.warnings?.map(warning => <p key={warning}>{warning}</p>)}
                     {task.error && <Reason error={task.error} />}
                     {task.error && mayForce(task.error) && task.force && <Button variant="danger" size="sm" onClick={task.force}>
                         {_("Continue anyway")}
@@ -71,6 +79,8 @@ function Content({ part }: { part: Part }) {
     if (cluster.state === null)
         return cluster.error !== null ? <Trouble error={cluster.error} /> : <Loading />;
     const error = cluster.error ?? cluster.state.error;
+    if (error !== null && cluster.state.nodes.length === 0) /* it has never answered */
+        return part.name === "events" ? <EventsPage /> : <Trouble error={error} />;
     const blocked = cluster.state.blocked;
     return (
         <>

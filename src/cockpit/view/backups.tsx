@@ -16,7 +16,7 @@ import { _, fill } from "../model/text.ts";
 import { begin, useTasks } from "../tasks.ts";
 import { Refusal, Status } from "./parts.tsx";
 import { TextField } from "./vm-data.tsx";
-import { Fields } from "./vm-settings.tsx";
+import { KeptFields } from "./vm-settings.tsx";
 
 const LEVELS = { passed: "success", unconfirmed: "info", failed: "danger" } as const;
 
@@ -33,14 +33,13 @@ function ScheduleDialog({ schedule, close }: { schedule: Schedule | null; close:
         bandwidth: _("Bandwidth per second, such as 100M (optional)"),
         exclude: _("VMs to leave out, separated by commas"),
     };
-    const submit = () => {
+    const submit = () =>
         begin("schedule", _("Schedule"), scheduleCommand(directory, fields, rehearse), () => _("The schedule is set"));
-    };
 
     return (
         <Modal isOpen variant="medium" onClose={close} aria-labelledby="schedule-title">
             <ModalHeader labelId="schedule-title" title={_("Schedule")} />
-            <Fields action={_("Set the schedule")} submit={directory.startsWith("/") ? submit : null} close={close}>
+            <KeptFields action={_("Set the schedule")} submit={directory.startsWith("/") ? submit : null} close={close}>
                 <TextField id="schedule-dir" label={_("Backup directory, shared by all nodes")} value={directory}
                     set={setDirectory} />
                 {Object.entries(labels).map(([name, label]) =>
@@ -48,7 +47,7 @@ function ScheduleDialog({ schedule, close }: { schedule: Schedule | null; close:
                         set={value => { setFields({ ...fields, [name]: value }); }} />)}
                 <Checkbox id="schedule-rehearse" label={_("Rehearse each VM's restore weekly")} isChecked={rehearse}
                     onChange={(_event, on) => { setRehearse(on); }} />
-            </Fields>
+            </KeptFields>
         </Modal>
     );
 }

@@ -12,7 +12,7 @@ import {
 import { withoutOptions } from "../model/answer.ts";
 import type { CommandError } from "../model/answer.ts";
 import { canCancel, phaseName, progressText } from "../model/job.ts";
-import type { Effect, Job } from "../model/report.ts";
+import type { Effect, Failure, Job } from "../model/report.ts";
 import type { Judgement } from "../model/vm.ts";
 import { _, fill } from "../model/text.ts";
 import { begin, useTasks } from "../tasks.ts";
@@ -54,7 +54,7 @@ const TITLES: Record<string, () => string> = {
 };
 
 /** In place of a page that cannot be shown. */
-export function Trouble({ error, again }: { error: CommandError; again?: () => void }) {
+export function Trouble({ error, again }: { error: Failure; again?: () => void }) {
     return (
         <EmptyState status="danger" headingLevel="h2"
                 titleText={(TITLES[error.code] ?? (() => _("The cluster is not responding")))()}>

@@ -3,18 +3,19 @@
 /*
  * Dialogs that change one VM: its placement, and the storage of a disk.
  */
-import { useState } from "react";
+import { useEffect, useState } from "react";
 import type { ReactNode } from "react";
 import {
-    Button, Checkbox, Form, FormGroup, FormSelect, FormSelectOption, Modal, ModalBody, ModalFooter, ModalHeader,
-    TextInput,
+    Alert, Button, Checkbox, Form, FormGroup, FormSelect, FormSelectOption, Modal, ModalBody, ModalFooter,
+    ModalHeader, TextInput,
 } from "../patternfly.ts";
 import { useAnswer } from "../answers.ts";
+import { mayForce } from "../model/answer.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { commandName, nameOf } from "../model/cluster.ts";
 import type { Vm, VmDetails } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
-import { begin } from "../tasks.ts";
+import { begin, useTasks, watch } from "../tasks.ts";
 import { Loading, Trouble } from "./parts.tsx";
 
 interface Props {
@@ -23,25 +24,49 @@ interface Props {
     close: () => void;
 }
 
-interface FieldsProps {
+interface FieldsProps<Result = void> {
     action: string;
     /** null: the input is incomplete */
-    submit: (() => void) | null;
+    submit: (() => Result) | null;
     close: () => void;
     children: ReactNode;
 }
 
-export function Fields({ action, submit, close, children }: FieldsProps) {
+function Layout({ action, submit, close, children }: FieldsProps) {
     return (
         <>
             <ModalBody><Form onSubmit={event => { event.preventDefault(); }}>{children}</Form></ModalBody>
             <ModalFooter>
-                <Button variant="primary" isDisabled={submit === null} onClick={() => { submit?.(); close(); }}>
+                <Button variant="primary" isDisabled={submit === null} onClick={() => { submit?.(); }}>
                     {action}
                 </Button>
                 <Button variant="link" onClick={close}>{_("Cancel")}</Button>
             </ModalFooter>
         </>
+    );
+}
+
+/** For a long command: the dialog closes at once. */
+export function Fields(props: FieldsProps) {
+    const { submit, close } = props;
+    return <Layout {...props} submit={submit && (() => { submit(); close(); })} />;
+}
+
+/** For a short one: the dialog keeps its input, and shows why it was refused.  @submit returns its task. */
+export function KeptFields({ action, submit, close, children }: FieldsProps<number>) {
+    const [id, setId] = useState(0);
+    const task = useTasks().find(t => t.id === id);
+    const refusal = task?.error && !mayForce(task.error) ? task.error : null;
+    const ended = task !== undefined && task.state !== "running" && refusal === null;
+
+    useEffect(() => refusal ? watch(id) : undefined, [refusal, id]);
+    useEffect(() => { if (ended) close(); }, [ended, close]);
+    return (
+        <Layout action={action} close={close}
+                submit={submit === null || task?.state === "running" ? null : () => { setId(submit()); }}>
+            {refusal && <Alert isInline component="h2" variant="danger" title={refusal.message} />}
+            {children}
+        </Layout>
     );
 }
 
@@ -63,15 +88,14 @@ function Placement({ vm, cluster, close, details }: Props & { details: VmDetails
     const [apart, setApart] = useState(details.apart);
     const [after, setAfter] = useState(details.after ?? []);
     const others = cluster.vms.filter(other => other.resource !== null && other.resource !== vm.resource);
-    const submit = () => {
+    const submit = () =>
         begin(`set ${commandName(vm)}`, fill(_("Placement of $0"), nameOf(vm)),
             ["set", "--priority", priority, "--home", home, "--apart", apart.join(),
                 ...details.after ? ["--after", after.join()] : [], "--", commandName(vm)],
             () => fill(_("The placement of $0 is changed"), nameOf(vm)));
-    };
 
     return (
-        <Fields action={_("Apply")} submit={/^-?\d*$/.test(priority) ? submit : null} close={close}>
+        <KeptFields action={_("Apply")} submit={/^-?\d*$/.test(priority) ? submit : null} close={close}>
             <FormGroup label={_("Priority")} fieldId="set-priority">
                 <TextInput id="set-priority" type="number" value={priority}
                     onChange={(_event, value) => { setPriority(value); }} />
@@ -85,7 +109,7 @@ function Placement({ vm, cluster, close, details }: Props & { details: VmDetails
             <VmChoice name="apart" label={_("Keep apart from")} vms={others} chosen={apart} choose={setApart} />
             {details.after &&
                 <VmChoice name="after" label={_("Start after")} vms={others} chosen={after} choose={setAfter} />}
-        </Fields>
+        </KeptFields>
     );
 }
 
