@@ -115,12 +115,14 @@ fails_over_to_n3() { # true|false
 
 # As if it had joined before quickmig was installed.
 probed_without_the_agent() {
-    local agent=/usr/lib/ocf/resource.d/quickmig/VirtualMachine
+    local agents=/usr/lib/ocf/resource.d/quickmig
     on n1 quickmig move vm1 n1 --yes
-    on n3 mv $agent $agent.away
+    on n3 cp -a $agents /run/agents
+    on n3 rm /run/agents/VirtualMachine
+    on n3 mount --bind /run/agents $agents
     on n1 crm_resource --refresh --resource vm1 --node n3
     lab_wait_until 60 fails_over_to_n3 false || die "a failover to n3 is promised"
-    on n3 mv $agent.away $agent
+    on n3 umount --lazy $agents
     lab_wait_until 150 fails_over_to_n3 true || die "the failed probe stays"
     vm_same_boot vm1
     on n1 quickmig drain n2 --yes
