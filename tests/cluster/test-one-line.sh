@@ -20,8 +20,9 @@ write_xml() { # NAME lun|file
     lab vm-xml "$1" "${disk[@]}" "${GUEST[@]}" >"$QM_LAB_DIR/shared/$1.xml"
 }
 
+# Pacemaker takes no line breaks in an XPath.
 cib_has() { # XPATH
-    on n1 cibadmin --query --xpath "/cib[$1]" --no-children >/dev/null 2>&1 || return 1
+    on n1 cibadmin --query --xpath "/cib[${1//$'\n'/ }]" --no-children >/dev/null 2>&1 || return 1
 }
 
 is_complete() { # NAME
