@@ -55,11 +55,11 @@ deleted_property() {
 }
 
 truncate -s 16M "$TMPDIR/sbd.img"
-disk=$(losetup --find --show "$TMPDIR/sbd.img")
-exec 8<"$disk"
-losetup --detach "$disk" # once it is closed
-sbd -d "$disk" -1 $WATCHDOG -4 $((2 * WATCHDOG)) create >/dev/null
-sbd_cluster_up SBD_DEVICE="$disk"
+device=$(losetup --find --show "$TMPDIR/sbd.img")
+exec 8<"$device"
+losetup --detach "$device" # once it is closed
+sbd -d "$device" -1 $WATCHDOG -4 $((2 * WATCHDOG)) create >/dev/null
+sbd_cluster_up SBD_DEVICE="$device"
 property no-quorum-policy freeze
 owns_vm n3
 for step in ${STEPS:-failing_device working_device deleted_property}; do $step; done

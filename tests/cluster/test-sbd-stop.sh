@@ -62,6 +62,7 @@ cut_off() {
     would_end_lease || die "n3 keeps its NFS lease"
 }
 
+# shellcheck disable=SC2119 # it takes further settings, and needs none
 sbd_cluster_up
 remove_fence_device
 owns_vm n3
