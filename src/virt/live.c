@@ -295,8 +295,11 @@ look(qm_live *live)
     live->converge.limits.max_speed =
         live->converge.unlimited ? 0 : live->max_speed;
     g_mutex_unlock(&live->mutex);
-    if (p.total != 0 && live->applied != live->converge.limits.max_speed)
+    if (p.total != 0 && live->applied != live->converge.limits.max_speed) {
         limit_speed(live, "the bandwidth limit has changed");
+        /* The view tells one change a look. */
+        held |= live->applied == live->converge.limits.max_speed;
+    }
     /* Before the first pages are out nothing can be said. */
     if (over || p.total == 0)
         return;
