@@ -175,7 +175,7 @@ plain_address(const char *address)
     g_autoptr(qm_url) url = NULL;
 
     return qm_url_parse(address, &url, NULL) ? qm__url_plain(url)
-                                             : g_strdup(address ?: "");
+                                             : g_strdup(address);
 }
 
 bool

@@ -104,6 +104,8 @@ qm__local_vm_sync(const qm_op_context *ctx, const qm_vm_ref *target)
     g_autoptr(GError) why = NULL;
     g_auto(qm_local) note = {0};
 
+    if (target->vault == NULL)
+        return;
     quiet.callbacks = NULL;
     if (qm__local_read(target->vault, &note, NULL) && note.generation != 0 &&
         note.resource != NULL) {
