@@ -3,8 +3,8 @@
 # Copyright (C) 2026 the quickmig authors
 # quick
 #
-# Each range under "## Figures" in the README covers all cases of the table of migrations
-# in doc/reference/performance.md, against VirtualDomain's best result in that case.
+# Each ratio under "## Figures" in the README follows from the measurements in
+# doc/reference/performance.md.
 set -eu -o pipefail
 cd "${QM_SRC:?the source directory}"
 
@@ -43,26 +43,27 @@ def section(path, heading):
     return [dict(zip(*row)) for row in rows(text.split("\n#")[0])]
 
 
-def ratios(measured, method, figure):
-    for row in measured:
-        if row["method"].startswith(method):
-            yield milliseconds(row[figure]) / min(
-                milliseconds(peer[figure]) for peer in measured
-                if peer["case"] == row["case"]
-                and peer["method"].startswith("VirtualDomain"))
+def host_ratio(figure, peer):
+    measured = {row["method"]: milliseconds(row[figure])
+                for row in section(PAGE, "Emptying a host")
+                if row.get("link") == "400 Mbit/s"}
+    return f"{measured['standby'] / measured[peer]:.1f}"
 
 
-measured = [row for row in section(PAGE, "Migration") if "downtime" in row]
-claims = {row["quickmig ÷ VirtualDomain"]: row
-          for row in section("README.md", "Figures")}
-errors = []
-for figure in ("downtime", "network outage", "total time"):
-    for column, method in (("through the vault", "vault"), ("direct", "direct")):
-        found = list(ratios(measured, method, figure))
-        expected = f"{min(found):.1f} to {max(found):.1f}"
-        if claims[figure][column] != expected:
-            errors.append(f"FAIL: README.md, {figure}, {column}: not {expected}")
-if errors:
-    sys.exit("\n".join(errors))
-print(f"PASS: {len(measured)} measurements")
+def pair_ratio(heading, case, digits):
+    row, = (row for row in section(PAGE, heading) if row.get("case") == case)
+    ours, peer = (milliseconds(row[agent].partition(" (")[0])
+                  for agent in ("quickmig", "VirtualDomain"))
+    return f"{ours / peer:.{digits}f}"
+
+
+expected = [host_ratio("time", "VirtualDomain"),
+            host_ratio("time", "VirtualDomain, zstd"),
+            host_ratio("downtime", "VirtualDomain"),
+            pair_ratio("Emptying a host", "cluster stop and start", 1),
+            pair_ratio("On NFS", "failover", 2)]
+claims = [row["quickmig ÷ VirtualDomain"] for row in section("README.md", "Figures")]
+if claims != expected:
+    sys.exit(f"FAIL: README.md has {claims}, and {PAGE} gives {expected}")
+print(f"PASS: {len(claims)} figures")
 PYTHON
