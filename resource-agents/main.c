@@ -16,6 +16,7 @@ int
 main(int argc, char **argv)
 {
     qm__no_dumps();
+    (void) qm__lift_limits();
     (void) signal(SIGPIPE, SIG_IGN);
     if (argc != 2) {
         (void) fprintf(stderr, "usage: %s ACTION (see meta-data)\n", argv[0]);

@@ -334,6 +334,7 @@ static const struct {
 int
 main(int argc, char **argv)
 {
+    (void) qm__lift_limits();
     (void) signal(SIGPIPE, SIG_IGN);
     if (argc != 2) {
         (void) fprintf(stderr, "usage: %s ACTION (see meta-data)\n", argv[0]);

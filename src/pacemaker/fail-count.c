@@ -227,6 +227,16 @@ qm__probe_lacked_agent(const qm_cib *cib, const char *resource,
 }
 
 bool
+qm__probe_failed(const qm_cib *cib, const char *resource, const char *node)
+{
+    const qm_cib_action *a = qm__cib_action(cib, resource, node, "last");
+
+    return a != NULL && qm__same(a->operation, "monitor") &&
+           a->status != QM_EXEC_PENDING &&
+           (a->rc == CODE_GENERIC || a->status == QM_EXEC_TIMEOUT);
+}
+
+bool
 qm__failure_clear(const char *resource, const char *node, const char *operation,
                   int64_t deadline, GError **error)
 {

@@ -54,6 +54,9 @@ qm__hard_failure(const qm_cib *cib, const char *resource, const char *node);
 /* Is that a probe for which the agent was not installed?  Pure. */
 bool qm__probe_lacked_agent(const qm_cib *cib, const char *resource,
                             const char *node);
+/* Was its last action on @node a probe that could not tell?  Pure. */
+bool
+qm__probe_failed(const qm_cib *cib, const char *resource, const char *node);
 /* Clears the failure of one @operation without an interval.  Other fail counts
  * stay, also those of its group. */
 bool qm__failure_clear(const char *resource, const char *node,

@@ -407,7 +407,8 @@ limited() { # OPTION VALUES ACTION GOOD [VAR=VALUE...]
     local option=$1 value code codes=''
     for value in $2; do
         code=0
-        on n1 prlimit "--$option=$value" env OCF_ROOT=/usr/lib/ocf \
+        on n1 setpriv --bounding-set=-sys_resource \
+            prlimit "--$option=$value" env OCF_ROOT=/usr/lib/ocf \
             OCF_RESOURCE_INSTANCE=vm1 OCF_RESKEY_vault="${VM_VAULT[vm1]}" \
             OCF_RESKEY_CRM_meta_timeout="$AGENT_MS" "${@:5}" "$AGENT" "$3" \
             >"$QM_LAB_DIR/out" 2>&1 || code=$?

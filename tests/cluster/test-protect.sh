@@ -125,6 +125,9 @@ it_runs_elsewhere() {
     wait_for_cluster 60 dc_idle || die "the cluster does not come to rest"
     [[ $(vm_copies vm1) == 1 ]] || die "$(vm_copies vm1) copies of vm1"
     vm_same_boot vm1
+    # quickmigd would probe again, and finish before the repeated command.
+    on n1 crm resource stop quickmigd-clone >/dev/null || die "stop quickmigd"
+    wait_for_cluster 60 dc_idle || die "quickmigd does not stop"
     on n1 virsh -q shutdown vm1 >/dev/null
     lab_wait_until 60 off_on n1 || die "vm1 does not shut down"
     ends n2 0 quickmig protect vm1 --xml "$QM_LAB_DIR/vm1.xml" \

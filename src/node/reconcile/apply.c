@@ -52,13 +52,14 @@ retry_start(const qm_pass *p, qm_pass_vm *vm, GError **error)
     int64_t deadline = qm__deadline_in(QM_PASS_CALL);
     qm_vm_view *v = &vm->view;
     bool unsettled = vm->wait != NULL && vm->wait->unsettled;
-    bool probe = v->failed == QM_FAILED_PROBE;
+    bool protect = v->failed == QM_FAILED_PROTECT;
+    bool probe = protect || v->failed == QM_FAILED_PROBE;
 
     qm__notice("%s: %s: clearing its failed %s on this node", v->resource,
                v->failed == QM_FAILED_OUTAGE ? "its storage is reachable again"
                                              : "trying again",
                probe ? "probe" : "start");
-    if (!(unsettled && !v->active
+    if (!(protect || (unsettled && !v->active)
               ? qm__resource_reprobe(v->resource, deadline, error)
               : qm__failure_clear(v->resource, p->self.name,
                                   probe ? "monitor" : "start", deadline,
@@ -198,6 +199,23 @@ apply_to(const qm_pass *p, qm_pass_vm *vm)
 }
 
 static void
+retry_daemon(const qm_pass *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (p->node.retry_daemon)
+        qm__notice("quickmigd did not start on %s: trying again",
+                   p->node.no_daemon);
+    if (!qm__memo_save(QM_DAEMON_MEMO, &(qm_memo){.start = p->node.daemon},
+                       &why) ||
+        (p->node.retry_daemon &&
+         !qm__failure_clear(p->daemon, p->node.no_daemon, "start",
+                            qm__deadline_in(QM_PASS_CALL), &why)))
+        qm__warning("cannot retry the start of quickmigd yet: %s",
+                    why->message);
+}
+
+static void
 end_temporary(const qm_pass *p)
 {
     g_autoptr(GError) why = NULL;
@@ -254,6 +272,7 @@ qm__pass_apply(qm_pass *p)
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         apply_to(p, vm);
     qm__migrations_take(p->node.migrations, true);
+    retry_daemon(p);
     end_moves(p);
     end_temporary(p);
     prune_history(p);

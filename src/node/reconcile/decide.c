@@ -113,7 +113,8 @@ may_retry_start(qm_node_view *node, qm_vm_view *vm)
                storage_is_back(vm, node->now);
     }
     m->had_obstacle |= vm->obstacle || vm->failed == QM_FAILED_PROBE;
-    gone = m->had_obstacle && !vm->obstacle;
+    gone =
+        (m->had_obstacle && !vm->obstacle) || vm->failed == QM_FAILED_PROTECT;
     if (gone || needed)
         again_in(node, WATCH_S);
     return is_due(&m->start, gone, node->now) &&
@@ -132,7 +133,8 @@ decide_start(qm_node_view *node, qm_vm_view *vm)
         return;
     }
     if (vm->failed != QM_FAILED_NOT) {
-        if (!may_retry_start(node, vm) || !node->idle || !vm->calm)
+        if (!may_retry_start(node, vm) || !node->idle ||
+            (!vm->calm && vm->failed != QM_FAILED_PROTECT))
             return;
         vm->changes |= QM_DO_RETRY_START;
         retried(&m->start, node->now);
@@ -140,6 +142,20 @@ decide_start(qm_node_view *node, qm_vm_view *vm)
     m->start.since = 0;
     m->had_obstacle = false;
     m->polls = 0;
+}
+
+/* Without quickmigd, nothing would retry the VMs' starts on that node. */
+static void
+decide_daemon(qm_node_view *node)
+{
+    node->retry_daemon = node->no_daemon != NULL &&
+                         is_due(&node->daemon, true, node->now) && node->idle;
+    if (node->retry_daemon)
+        retried(&node->daemon, node->now);
+    if (node->no_daemon == NULL)
+        node->daemon.since = 0;
+    else
+        again_in(node, WATCH_S);
 }
 
 /* Pacemaker has no stop left to do.  A command that is still alive takes its
@@ -337,6 +353,7 @@ qm__reconcile_decide(qm_node_view *node)
         decide_move(node, vm);
         decide_storage(node, vm);
     }
+    decide_daemon(node);
     decide_history(node);
     decide_migrations(node);
     node->fence = next_fence(node);

@@ -21,7 +21,8 @@ typedef enum {
     QM_FAILED_UNKNOWN, /* Pacemaker has no result at the moment */
     QM_FAILED_OUTAGE,
     QM_FAILED_OTHER,
-    QM_FAILED_PROBE, /* before quickmig was installed here */
+    QM_FAILED_PROBE,   /* before quickmig was installed here */
+    QM_FAILED_PROTECT, /* the probe that protect has waited for */
 } qm_failed_start;
 
 typedef enum {
@@ -73,8 +74,11 @@ typedef struct {
     bool idle;                  /* Pacemaker */
     const char *fence_obstacle; /* why this node must stay; NULL: it may go */
     qm_migration_history history;
-    qm_rival rival; /* another node has announced its fencing */
+    qm_rival rival;        /* another node has announced its fencing */
+    const char *no_daemon; /* a node where quickmigd's start has failed */
 
+    qm_backoff daemon; /* of those starts; updated by the decision */
+    bool retry_daemon;
     qm_fence fence;        /* of this node; updated by the decision */
     const char *waits_for; /* a VM that keeps it from being fenced; or NULL */
     bool prune_history;    /* remove the finished migrations */

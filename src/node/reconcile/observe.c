@@ -167,6 +167,8 @@ find_failed_start(const qm_pass *p, qm_pass_vm *vm)
 
     if (qm__probe_lacked_agent(p->cib, id, self))
         return QM_FAILED_PROBE;
+    if (qm__protect_awaits_probe(p->cib, id, self))
+        return QM_FAILED_PROTECT;
     if (start == QM_START_UNDECIDED)
         return wait != NULL || vm->view.memo.start.since != 0
                    ? QM_FAILED_UNKNOWN
@@ -183,6 +185,25 @@ find_failed_start(const qm_pass *p, qm_pass_vm *vm)
     return start == QM_START_FAILED && !qm__retries_are_configured(p->cib, id)
                ? QM_FAILED_OTHER
                : QM_FAILED_NOT;
+}
+
+/* Each retry moves on to the next node, so a broken one hides no other. */
+static void
+find_failed_daemon(qm_pass *p)
+{
+    g_autoptr(GPtrArray) nodes = g_ptr_array_new();
+
+    p->node.daemon = qm__memo_load(QM_DAEMON_MEMO).start;
+    QM_EACH (r, p->cib->primitives)
+        if (r->daemon && !qm__retries_are_configured(p->cib, r->id))
+            p->daemon = r->id;
+    QM_EACH (state, p->daemon != NULL ? p->cib->states : NULL)
+        if (state->online &&
+            qm__failed_start_find(p->cib, p->daemon, state->name, false) ==
+                QM_START_FAILED)
+            g_ptr_array_add(nodes, (gpointer) state->name);
+    if (nodes->len > 0)
+        p->node.no_daemon = nodes->pdata[p->node.daemon.retries % nodes->len];
 }
 
 static bool
@@ -334,6 +355,7 @@ qm__pass_observe(qm_pass *p, GError **error)
         if (r->vm)
             (void) need_vm(p, r->id);
     find_dead_workers(p);
+    find_failed_daemon(p);
     p->temporary = qm__temporary_list(p->cib);
     if (!find_guests(p, hung != NULL, error) || !claim_arrivals(p, error))
         return false;
@@ -348,7 +370,7 @@ qm__pass_observe(qm_pass *p, GError **error)
     p->node.now = qm__now();
     p->node.history = qm__migration_history(p->cib, g_get_real_time() / QM_S);
     p->node.migrations = qm__migrations_requested();
-    busy |= p->node.history == QM_HISTORY_STALE ||
+    busy |= p->node.history == QM_HISTORY_STALE || p->node.no_daemon != NULL ||
             (p->node.migrations & QM_BALANCING) != 0;
     if (!read_parameters(p, error))
         return false;

@@ -10,7 +10,8 @@
 #include "engine/outage/storage-wait.h"
 #include "pacemaker/cib.h"
 
-#define QM_PASS_CALL (20 * QM_S)
+#define QM_PASS_CALL   (20 * QM_S)
+#define QM_DAEMON_MEMO ":daemon" /* no resource can have this ID */
 
 typedef struct {
     qm_vm_view view; /* first: node.vms holds these */
@@ -24,6 +25,7 @@ typedef struct {
     GHashTable *by_id; /* resource to qm_pass_vm */
     qm_node self;
     qm_cib *cib;
+    const char *daemon;   /* the resource of node.no_daemon */
     qm_status *status;    /* NULL: all is well, so it was not read */
     GHashTable *reports;  /* of online nodes; see loss-report.c */
     GPtrArray *waits;     /* qm_storage_wait */

@@ -15,6 +15,7 @@
 #include "ops/cluster/resource-wait.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/fail-count.h"
 
 #define GROUP   "protect"
 #define VALID_S 86400 /* later, somebody has probably dealt with the VM */
@@ -145,15 +146,28 @@ is_probed(const qm_cib *cib, const char *resource, const char *running_on)
            done;
 }
 
+static bool
+is_guarded(const qm_cib *cib, const char *resource)
+{
+    g_autofree char *guard = g_strconcat(resource, QM_GUARD_SUFFIX, NULL);
+
+    return g_hash_table_contains(cib->ids, guard) && cib->quorum;
+}
+
 /* The command itself would now do the same, so it need not have died. */
 bool
 qm__protect_is_unreleased(const qm_cib *cib, const char *resource,
                           const char *self)
 {
-    g_autofree char *guard = g_strconcat(resource, QM_GUARD_SUFFIX, NULL);
-
-    return g_hash_table_contains(cib->ids, guard) && cib->quorum &&
+    return is_guarded(cib, resource) &&
            (is_probed(cib, resource, self) || is_probed(cib, resource, NULL));
+}
+
+bool
+qm__protect_awaits_probe(const qm_cib *cib, const char *resource,
+                         const char *self)
+{
+    return is_guarded(cib, resource) && qm__probe_failed(cib, resource, self);
 }
 
 /* Only with its own vault: the address may have been reused. */

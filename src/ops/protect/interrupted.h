@@ -20,6 +20,9 @@ GStrv qm__protects_interrupted(void);
 /* Does only the last step remain, and may @self take it?  Pure. */
 bool qm__protect_is_unreleased(const qm_cib *cib, const char *resource,
                                const char *self);
+/* Does that step wait for a probe that has failed on @self?  Pure. */
+bool qm__protect_awaits_probe(const qm_cib *cib, const char *resource,
+                              const char *self);
 /* Finishes either.  Succeeds if there is nothing to do. */
 bool qm__protect_recover(const qm_op_context *ctx, const char *resource,
                          GError **error);
