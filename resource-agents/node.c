@@ -149,20 +149,6 @@ tell_spread(int64_t until)
     (void) qm__spawn(argv, until, &code, NULL, NULL, NULL);
 }
 
-/* When the whole cluster starts, VMs start at the same time as the daemon, but
- * after the probes. */
-static int
-monitor_or_probe(void)
-{
-    const char *interval = g_getenv("OCF_RESKEY_CRM_meta_interval");
-    int code = monitor();
-
-    if (code == OCF_NOT_RUNNING &&
-        (interval == NULL || strcmp(interval, "0") == 0))
-        tell_spread(qm__deadline_in(PROBE_TIME));
-    return code;
-}
-
 /* NULL: not set, or invalid. */
 static char *
 migration_speed(GError **error)
@@ -205,6 +191,31 @@ start(void)
     tell_spread(until);
     /* This start may be the end of quickmig cluster stop --for. */
     (void) qm__stop_all_expire(until, NULL); /* else another node does */
+    return code;
+}
+
+/* When the whole cluster starts, VMs start at the same time as the daemon, but
+ * after the probes.
+ *
+ * Pacemaker restarts the daemon only after the VMs' stops.  One that is
+ * postponed waits for the daemon in turn, so the monitor starts it then. */
+static int
+monitor_or_probe(void)
+{
+    const char *interval = g_getenv("OCF_RESKEY_CRM_meta_interval");
+    g_auto(GStrv) postponed = qm__postponed_stops();
+    int code = monitor();
+
+    if (code != OCF_NOT_RUNNING)
+        return code;
+    if (interval == NULL || strcmp(interval, "0") == 0) {
+        tell_spread(qm__deadline_in(PROBE_TIME));
+    } else if (postponed[0] != NULL) {
+        qm__warning("quickmigd has died; starting it, because the postponed "
+                    "stop of %s waits for it",
+                    postponed[0]);
+        code = start();
+    }
     return code;
 }
 

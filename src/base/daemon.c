@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 #include "daemon.h"
+#include "each.h"
 #include "runtime.h"
 
 #define ANY_NODE     ""
@@ -79,6 +80,20 @@ read_time(const char *path)
     return g_file_get_contents(path, &text, NULL, NULL)
                ? g_ascii_strtoll(text, NULL, 10)
                : 0;
+}
+
+GStrv
+qm__postponed_stops(void)
+{
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    g_autofree char *kept = QM_POSTPONED_IN(qm__state_dir(), NULL);
+    g_autofree char *spare = QM_POSTPONED_IN(qm__run_dir(), NULL);
+
+    QM_EACH_FILE (name, kept)
+        g_strv_builder_add(names, name);
+    QM_EACH_FILE (name, spare)
+        g_strv_builder_add(names, name);
+    return g_strv_builder_end(names);
 }
 
 void

@@ -7,6 +7,7 @@
  * This node's quickmigd, as other processes see it.
  */
 #include <stdbool.h>
+#include <glib.h>
 #include "timeouts.h"
 
 /* It holds this file of the run directory locked. */
@@ -24,6 +25,12 @@ char **qm__reporter_environment(void);
 void qm__reconcile_request(void);
 /* Has that happened since the last call? */
 bool qm__reconcile_requested(void);
+
+/* The resources whose stop was postponed on this node: engine/action/postpone.c
+ * marks them in the state or run directory. */
+GStrv qm__postponed_stops(void);
+#define QM_POSTPONED_IN(dir, resource)                                         \
+    g_build_filename(dir, "postponed", resource, NULL)
 
 /* A VM is started or probed here, or migrating or failing over anywhere, for at
  * least that @time. */

@@ -32,16 +32,13 @@
 #define POLL       (500 * QM_MS)
 #define RECORDED_S 10 /* until Pacemaker has recorded the failure */
 
-#define marker_in(dir, resource)                                               \
-    g_build_filename(dir, "postponed", resource, NULL)
-
 static char *
 marker_path(const char *resource)
 {
-    g_autofree char *spare = marker_in(qm__run_dir(), resource);
+    g_autofree char *spare = QM_POSTPONED_IN(qm__run_dir(), resource);
 
-    return marker_in(access(spare, F_OK) == 0 ? qm__run_dir() : qm__state_dir(),
-                     resource);
+    return QM_POSTPONED_IN(
+        access(spare, F_OK) == 0 ? qm__run_dir() : qm__state_dir(), resource);
 }
 
 static bool
@@ -80,8 +77,8 @@ write_marker(const char *resource, const uint8_t *uuid, const char *awaited,
              GError **error)
 {
     static const uuid_t none;
-    g_autofree char *path = marker_in(qm__state_dir(), resource);
-    g_autofree char *spare = marker_in(qm__run_dir(), resource);
+    g_autofree char *path = QM_POSTPONED_IN(qm__state_dir(), resource);
+    g_autofree char *spare = QM_POSTPONED_IN(qm__run_dir(), resource);
     g_autofree char *text =
         g_strconcat(QM_UUID_TEXT(qm__vm_started(uuid) != 0 ? uuid : none), " ",
                     awaited, NULL);
@@ -173,20 +170,6 @@ qm__stop_give_way(qm_engine *e, GError **why)
 }
 
 /* --- afterwards ---------------------------------------------------------- */
-
-GStrv
-qm__postponed_stops(void)
-{
-    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    g_autofree char *kept = marker_in(qm__state_dir(), NULL);
-    g_autofree char *spare = marker_in(qm__run_dir(), NULL);
-
-    QM_EACH_FILE (name, kept)
-        g_strv_builder_add(names, name);
-    QM_EACH_FILE (name, spare)
-        g_strv_builder_add(names, name);
-    return g_strv_builder_end(names);
-}
 
 /* Once QEMU has ended, the stop needs no server and the VM can fail over. */
 static bool

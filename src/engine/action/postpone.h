@@ -23,8 +23,6 @@ bool qm__stop_give_way(qm_engine *e, GError **why);
 /* Does another process hold the lock of the vault in this directory? */
 bool qm__vault_is_locked(const char *path);
 
-/* The resources whose stop was postponed on this node. */
-GStrv qm__postponed_stops(void);
 /* Has the cause ended? */
 bool qm__postponed_stop_is_ready(const char *resource);
 /* Lets Pacemaker try again once that can succeed, and later removes the hold.

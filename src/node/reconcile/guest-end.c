@@ -13,6 +13,7 @@
  * it.
  */
 #include "config.h"
+#include "base/daemon.h"
 #include "base/log.h"
 #include "base/runtime.h"
 #include "base/strv.h"

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <uuid/uuid.h>
 #include <string.h>
+#include "base/daemon.h"
 #include "base/each.h"
 #include "engine/action/postpone.h"
 #include "engine/migrate/dead-worker.h"

@@ -141,15 +141,25 @@ class LocalFaults:
         self.world.log(f"FAULT: {role} is killed on {node.name}")
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
-        if role != "daemon":
-            return
-        yield NODE_MONITOR
-        executor = self.world.controller.executors.get(node.name)
-        if node.up and "node" not in executor.busy and (
-                monitor := executor.monitors.get("node")):
+        if role == "daemon":
+            self.kernel.start(self.monitor_daemon(node))
+            yield NODE_MONITOR
+
+    def monitor_daemon(self, node):
+        """As often as a real cluster would, while it fails."""
+        last = 0
+        while True:
+            yield NODE_MONITOR
+            executor = self.world.controller.executors.get(node.name)
+            if not node.up or "node" in executor.busy or not (
+                    monitor := executor.monitors.get("node")):
+                return
             code, reason = yield from executor.call_agent(monitor)
-            if code and node.up and executor.monitors.get("node") is monitor:
+            if (code != last and node.up and
+                    executor.monitors.get("node") is monitor):
                 executor.finish(monitor, code, reason)
+            if not (last := code):
+                return
 
     def exhaust(self, node, count):
         """A sleeping process has one descriptor of the shim's open."""
