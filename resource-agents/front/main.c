@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 #include "resource-agents/launch.h"
@@ -20,6 +21,13 @@
 #define NAME        "quickmig-front"
 #define TIMEOUT     "OCF_RESKEY_CRM_meta_timeout"
 #define ERR_GENERIC 1 /* OCF 1.1, "Return codes" */
+#define AGAIN_MS    250
+
+static bool
+is_scheduled(void)
+{
+    return getenv("OCF_RESKEY_CRM_meta_on_node") != NULL;
+}
 
 /* A health check may run a command of the administrator's, and an action that
  * is run by hand has a terminal.  Both stay in their caller's context. */
@@ -30,7 +38,7 @@ may_launch(const char *action)
 
     if (strcmp(action, "monitor") == 0)
         return level == NULL || strcmp(level, "0") == 0;
-    return getenv("OCF_RESKEY_CRM_meta_on_node") != NULL;
+    return is_scheduled();
 }
 
 /* So that only the process that does the work looks like the agent. */
@@ -53,8 +61,14 @@ now_ms(void)
     return t.tv_sec * 1000LL + t.tv_nsec / 1000000;
 }
 
-/* A stop that fails gets the node fenced, so it starts over in the time that is
- * left. */
+/* A stop that fails gets the node fenced, and a monitor the VM restarted. */
+static bool
+is_repeated(const char *action)
+{
+    return strcmp(action, "stop") == 0 || strcmp(action, "monitor") == 0;
+}
+
+/* It starts over in the time that is left. */
 static bool
 may_repeat(const char *action, long long used_ms)
 {
@@ -64,9 +78,7 @@ may_repeat(const char *action, long long used_ms)
     char text[32];
 
     (void) snprintf(text, sizeof text, "%lld", left);
-    return strcmp(action, "monitor") == 0 ||
-           (strcmp(action, "stop") == 0 && left > 0 &&
-            setenv(TIMEOUT, text, 1) == 0);
+    return is_repeated(action) && left > 0 && setenv(TIMEOUT, text, 1) == 0;
 }
 
 /* Returns the exit code, or -1: the agent has to be executed.  The child's exit
@@ -90,12 +102,43 @@ launch(char **argv)
     return code;
 }
 
+/* GLib aborts a process that has run out of descriptors or memory.  SIGKILL is
+ * no crash.  Returns the exit code, or -1: this process executes the agent. */
+static int
+repeat_crashes(char **argv)
+{
+    const pid_t self = getpid();
+
+    rename_self(argv[0]);
+    for (;;) {
+        long long began = now_ms();
+        pid_t child = fork();
+        int status;
+
+        if (child == 0 &&
+            (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != self))
+            _exit(ERR_GENERIC);
+        if (child <= 0)
+            return -1;
+        if (waitpid(child, &status, 0) != child)
+            return ERR_GENERIC;
+        if (WIFEXITED(status))
+            return WEXITSTATUS(status);
+        if (WTERMSIG(status) == SIGKILL ||
+            !may_repeat(argv[1], now_ms() - began + AGAIN_MS))
+            (void) raise(SIGKILL);
+        (void) usleep(AGAIN_MS * 1000);
+    }
+}
+
 int
 main(int argc, char **argv)
 {
     char agent[] = QM_AGENT_PROGRAM;
     int code = argc == 2 && may_launch(argv[1]) ? launch(argv) : -1;
 
+    if (code < 0 && argc == 2 && is_scheduled() && is_repeated(argv[1]))
+        code = repeat_crashes(argv);
     if (code >= 0)
         return code;
     argv[0] = agent;

@@ -170,8 +170,27 @@ cp /run/old /run/quickmigd
 rm /run/old
 expect_exit $OWN "$FRONT" monitor
 
-step "it ends with quickmigd"
+step "a stop or monitor that crashes starts over, also without the launcher"
 end
+cp /usr/libexec/quickmig/VirtualMachine /run/sound
+cat >/usr/libexec/quickmig/VirtualMachine <<EOF
+#!/bin/sh
+echo \$OCF_RESKEY_CRM_meta_timeout >>/run/tries
+[ \$(wc -l </run/tries) -eq 3 ] && exit $OWN
+ulimit -c 0
+kill -TRAP \$\$
+EOF
+for action in stop monitor; do
+    : >/run/tries
+    expect_exit $OWN env "${SCHEDULED[@]}" "$FRONT" $action
+    sort -Cnru /run/tries || fail "its time does not run out: $(cat /run/tries)"
+done
+expect_exit 137 env "${SCHEDULED[@]}" OCF_RESKEY_CRM_meta_timeout=600 "$FRONT" stop
+: >/run/tries
+expect_exit 133 env "${SCHEDULED[@]}" "$FRONT" start
+cp /run/sound /usr/libexec/quickmig/VirtualMachine
+
+step "it ends with quickmigd"
 begin
 exec 8>&-
 wait "$PID" || fail "exit $?"
