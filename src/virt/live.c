@@ -48,8 +48,8 @@ static void
 tell(qm_live *live, const char *what, const char *why)
 {
     g_mutex_lock(&live->mutex);
-    g_snprintf(live->view.text, sizeof live->view.text, "%s: %s", what, why);
-    live->view.changes++;
+    g_snprintf(live->view.texts[live->view.changes++ % QM_LIVE_TEXTS],
+               sizeof live->view.texts[0], "%s: %s", what, why);
     g_mutex_unlock(&live->mutex);
 }
 
@@ -295,11 +295,8 @@ look(qm_live *live)
     live->converge.limits.max_speed =
         live->converge.unlimited ? 0 : live->max_speed;
     g_mutex_unlock(&live->mutex);
-    if (p.total != 0 && live->applied != live->converge.limits.max_speed) {
+    if (p.total != 0 && live->applied != live->converge.limits.max_speed)
         limit_speed(live, "the bandwidth limit has changed");
-        /* The view tells one change a look. */
-        held |= live->applied == live->converge.limits.max_speed;
-    }
     /* Before the first pages are out nothing can be said. */
     if (over || p.total == 0)
         return;

@@ -14,6 +14,8 @@
 
 typedef struct qm_live qm_live;
 
+#define QM_LIVE_TEXTS 4
+
 typedef struct {
     qm_vm_progress progress;
     uint32_t expected_pause_ms;
@@ -22,8 +24,9 @@ typedef struct {
     bool slow;            /* it was slowed down, and need not be now */
     unsigned throttle;    /* percent of its CPU time that the guest loses */
     const char *given_up; /* with never_suspend: why it has to be; else NULL */
-    char text[160];       /* what was done last, and why; empty: nothing */
-    unsigned changes;     /* raised with every new text */
+    /* What was done last, and why: change N is at N % QM_LIVE_TEXTS. */
+    char texts[QM_LIVE_TEXTS][160];
+    unsigned changes;
 } qm_live_view;
 
 /* @held: it shall not end yet: until qm__live_hold() ends that, no pause is

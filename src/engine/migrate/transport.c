@@ -148,9 +148,10 @@ qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
 
     qm__speed_limit_update(e, limits_of(e, e->t.work).until);
     qm__live_look(e->save.live, &view);
-    if (view.changes != *changes)
-        qm__engine_report(e, "live", "%s", view.text);
-    *changes = view.changes;
+    for (; *changes < view.changes; ++*changes)
+        if (view.changes - *changes <= QM_LIVE_TEXTS)
+            qm__engine_report(e, "live", "%s",
+                              view.texts[*changes % QM_LIVE_TEXTS]);
     if (view.given_up != NULL)
         return exceeds_limit(e, view.given_up, error);
     if (view.suspended_at != 0 && e->paused_at == 0) {
