@@ -70,6 +70,7 @@ typedef struct {
     int move_timeout;  /* seconds to wait for a VM; below 1: by its memory */
     char *connect;     /* libvirt URI; NULL: the resource's, or the default */
     char *secret_file; /* the vault's CHAP secret; NULL: libvirt has it */
+    const char *input; /* the domain XML "-"; NULL: read_input supplies it */
 } qm_op_context;
 
 /* The deadline for one call that begins now. */

@@ -36,10 +36,14 @@ qm__op_load_xml(const qm_op_context *ctx, const char *file, char **ret_xml,
                 qm_domxml **ret_dom, GError **error)
 {
     g_autofree char *data = NULL, *xml = NULL;
+    bool piped = ctx != NULL && strcmp(file, "-") == 0;
     gsize length;
 
-    if (ctx != NULL && strcmp(file, "-") == 0 && ctx->callbacks != NULL &&
-        ctx->callbacks->read_input != NULL) {
+    if (piped && ctx->input != NULL) {
+        data = g_strdup(ctx->input);
+        length = strlen(data);
+    } else if (piped && ctx->callbacks != NULL &&
+               ctx->callbacks->read_input != NULL) {
         if (!ctx->callbacks->read_input(ctx->opaque, QM_XML_FILE_MAX, &data,
                                         &length, error))
             return false;

@@ -15,28 +15,6 @@
 #include "ops/resource/storage-deps.h"
 #include "vault/definition.h"
 
-static bool
-supply_xml(void *xml, size_t max, char **ret, gsize *ret_length, GError **error)
-{
-    *ret = g_strdup(xml);
-    *ret_length = strlen(xml);
-    return true;
-}
-
-qm_op_context
-qm__context_with_xml(const qm_op_context *ctx, const char *xml)
-{
-    static qm_op_callbacks callbacks;
-    qm_op_context copy = *ctx;
-
-    callbacks = (qm_op_callbacks){
-        .report = ctx->callbacks != NULL ? ctx->callbacks->report : NULL,
-        .read_input = supply_xml};
-    copy.callbacks = &callbacks;
-    copy.opaque = (void *) xml;
-    return copy;
-}
-
 /* --- which VM it is ------------------------------------------------------ */
 
 void
@@ -140,7 +118,7 @@ qm__origin_apply(const qm_op_context *ctx, const qm_cib *cib,
     g_autoptr(qm_vault) vault = NULL;
     qm_vault_edit_result unused = {0};
     qm_origin_verdict verdict;
-    qm_op_context supplied;
+    qm_op_context supplied = *ctx;
 
     *ret_changed = false;
     if (!qm__vault_open_at(ctx, address, 0, &vault, error) ||
@@ -160,7 +138,7 @@ qm__origin_apply(const qm_op_context *ctx, const qm_cib *cib,
     xml = qm__origin_mark(o, verdict == QM_ORIGIN_EDITED ? o->xml : stored,
                           qm_vault_get_info(vault)->uuid, stored, node);
     g_clear_pointer(&vault, qm_vault_close);
-    supplied = qm__context_with_xml(ctx, xml);
+    supplied.input = xml;
     *ret_changed = verdict == QM_ORIGIN_EDITED;
     return qm__origin_check_disks(cib, xml, stored, error) &&
            qm__op_vault_edit(&supplied,

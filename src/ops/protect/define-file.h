@@ -11,9 +11,6 @@
 #include "ops/op.h"
 #include "pacemaker/model/cib-model.h"
 
-/* A copy of @ctx, for which the file "-" contains @xml. */
-qm_op_context qm__context_with_xml(const qm_op_context *ctx, const char *xml);
-
 /* Sets @o->uuid if the file has none: that of libvirt's domain of its name, or
  * else one that every node derives alike. */
 void qm__origin_choose_uuid(const qm_op_context *ctx, const qm_cib *cib,

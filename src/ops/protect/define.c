@@ -49,7 +49,6 @@ typedef struct {
     qm_record record;
     char *stored, *secret;
     char *xml; /* for protect */
-    qm_op_context supplied;
     qm_protect_request protect;
     qm_protect_result p;
     qm_newcomers others;
@@ -328,8 +327,8 @@ plan(definition *d, GError **error)
     d->protect.preflight =
         d->params->allow_unfenced ? QM_PREFLIGHT_UNFENCED : 0;
     d->p.others = &d->others;
-    d->supplied = qm__context_with_xml(&d->ctx, d->xml);
-    qm__protect_plan(&d->supplied, &d->protect, &d->p);
+    d->ctx.input = d->xml;
+    qm__protect_plan(&d->ctx, &d->protect, &d->p);
     if (d->p.before != NULL)
         return qm__refuse(error,
                           "resource %s runs this VM with VirtualDomain; delete "
