@@ -22,7 +22,6 @@
 #include "engine/firmware/firmware.h"
 #include "node.h"
 
-#define LOOK_S     1
 #define PAUSE_MIN  5  /* looks for each process, on average */
 #define BURST      60 /* processes that need not wait for that */
 #define PAUSE_MAX  60 /* after failures */
@@ -212,14 +211,13 @@ add_watches(const uint8_t *uuid, void *opaque)
     return true;
 }
 
-static gboolean
-look(gpointer data)
+void
+qm__firmware_poll(void)
 {
     now.credit = MIN(now.credit + 1, BURST * PAUSE_MIN);
     now.wait = MAX(now.wait - 1, 0);
     each_vm(add_watches, NULL);
     store_due();
-    return G_SOURCE_CONTINUE;
 }
 
 void
@@ -228,5 +226,4 @@ qm__firmware_keep(void)
     now.watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
     if (now.watch >= 0)
         (void) g_unix_fd_add(now.watch, G_IO_IN, on_change, NULL);
-    (void) g_timeout_add_seconds(LOOK_S, look, NULL);
 }

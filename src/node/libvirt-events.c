@@ -25,7 +25,6 @@
 #include "virt/virt-open.h"
 
 #define URI         "qemu:///system"
-#define AGAIN_S     2
 #define KEEPALIVE_S 5
 #define KEEPALIVES  3
 #define REPORTERS   4
@@ -37,8 +36,7 @@ struct qm_listener {
     int heard[HEARD];   /* its callbacks; -1: none */
     GThreadPool *reporters;
     GHashTable *leaving; /* UUIDs, as text: guests that are shutting down */
-    guint timer;
-    bool connecting;
+    bool connecting, listening;
 };
 
 typedef struct {
@@ -154,8 +152,6 @@ typedef struct {
     int heard[HEARD];
 } connected;
 
-static gboolean connect_again(gpointer data);
-
 /* libvirt calls it when it has found the connection broken. */
 static void
 on_close(virConnectPtr conn, int reason, void *opaque)
@@ -163,8 +159,7 @@ on_close(virConnectPtr conn, int reason, void *opaque)
     qm_listener *events = opaque;
 
     qm__warning("lost the connection to libvirtd; trying again");
-    if (events->timer == 0)
-        events->timer = g_timeout_add_seconds(AGAIN_S, connect_again, events);
+    events->listening = false;
 }
 
 /* Each callback holds the connection. */
@@ -195,16 +190,14 @@ on_connected(gpointer data)
 
     events->connecting = false;
     if (c->conn == NULL)
-        return G_SOURCE_REMOVE; /* the timer goes on */
+        return G_SOURCE_REMOVE;
     drop(events);
     events->conn = c->conn;
     memcpy(events->heard, c->heard, sizeof events->heard);
     (void) virConnectRegisterCloseCallback(c->conn, on_close, events, NULL);
     if (virConnectIsAlive(c->conn) != 1) /* it has closed before that */
         return G_SOURCE_REMOVE;
-    if (events->timer != 0)
-        (void) g_source_remove(events->timer);
-    events->timer = 0;
+    events->listening = true;
     qm__info("listening to libvirt");
     look_at_all(events);
     return G_SOURCE_REMOVE;
@@ -248,25 +241,23 @@ connect_thread(gpointer data)
     return NULL;
 }
 
-static gboolean
-connect_again(gpointer data)
+void
+qm__listener_connect(qm_listener *events)
 {
-    qm_listener *events = data;
     connected *c;
     GThread *thread;
 
-    if (events->connecting)
-        return G_SOURCE_CONTINUE; /* libvirtd hangs */
+    if (events->listening || events->connecting)
+        return;
     c = g_new0(connected, 1);
     c->events = events;
     thread = g_thread_try_new("libvirt", connect_thread, c, NULL);
     if (thread == NULL) {
         g_free(c);
-        return G_SOURCE_CONTINUE;
+        return;
     }
     g_thread_unref(thread);
     events->connecting = true;
-    return G_SOURCE_CONTINUE;
 }
 
 qm_listener *
@@ -280,18 +271,6 @@ qm__listener_new(const char *node)
     events->leaving =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     events->reporters = g_thread_pool_new(look, events, REPORTERS, FALSE, NULL);
-    events->timer = g_timeout_add_seconds(AGAIN_S, connect_again, events);
-    (void) connect_again(events);
+    qm__listener_connect(events);
     return events;
-}
-
-/* Only at the daemon's end: threads that are out keep what they use. */
-void
-qm__listener_free(qm_listener *events)
-{
-    if (events == NULL)
-        return;
-    if (events->timer != 0)
-        (void) g_source_remove(events->timer);
-    events->timer = 0;
 }

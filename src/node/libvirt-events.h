@@ -12,9 +12,10 @@
 
 typedef struct qm_listener qm_listener;
 
-/* @node: this node's name in the cluster. */
+/* @node: this node's name in the cluster.  It is never freed, because a thread
+ * may hang in libvirt. */
 qm_listener *qm__listener_new(const char *node);
-/* Ends listening; a thread that hangs in libvirt is left behind. */
-void qm__listener_free(qm_listener *events);
+/* Connects again, unless it is connected or libvirtd hangs. */
+void qm__listener_connect(qm_listener *events);
 
 #endif

@@ -35,10 +35,7 @@
 /* One that was killed may have left it to a child that it had just forked. */
 #define SEAT_AT_MOST (2 * QM_S)
 #define OPEN_AT_MOST (5 * QM_S)
-#define TRY_AGAIN_S  2  /* while corosync is away */
-#define SURVEY_S     30 /* between surveys */
-#define SHARE_S      8
-#define LOOK_S       2 /* between looks at who is there */
+#define TICK_MS      500
 
 typedef struct {
     GMainLoop *loop;
@@ -53,8 +50,6 @@ typedef struct {
     char *uplinks;   /* of qm__uplinks_poll() */
     bool foreground;
 } node;
-
-static gboolean take_seat(gpointer data);
 
 static void
 leave_seat(node *n)
@@ -95,7 +90,6 @@ on_message(gint fd, GIOCondition condition, gpointer data)
     qm__warning("lost the connection to corosync; trying again");
     n->watch = 0;
     leave_seat(n);
-    (void) g_timeout_add_seconds(TRY_AGAIN_S, take_seat, n);
     return G_SOURCE_REMOVE;
 }
 
@@ -115,20 +109,20 @@ open_seat(node *n, GError **error)
     return true;
 }
 
-static gboolean
-take_seat(gpointer data)
+static void
+take_seat(node *n)
 {
-    node *n = data;
     g_autoptr(GError) error = NULL;
 
+    if (n->peer != NULL)
+        return;
     if (!open_seat(n, &error)) {
         qm__warning("%s; trying again", error->message);
         leave_seat(n);
-        return G_SOURCE_CONTINUE;
+        return;
     }
     n->watch = g_unix_fd_add(qm__peer_fd(n->peer), G_IO_IN, on_message, n);
     qm__notice("ready");
-    return G_SOURCE_REMOVE;
 }
 
 static void
@@ -137,20 +131,25 @@ survey_ended(int code, void *unused)
     qm__backups_poll();
 }
 
-static gboolean
-survey(gpointer data)
+static void
+survey(node *n)
 {
-    if (((const node *) data)->peer != NULL)
+    if (n->peer != NULL)
         (void) qm__role_spawn(QM_ROLE_SURVEY,
                               &(qm_role_order){.ended = survey_ended});
-    return G_SOURCE_CONTINUE;
 }
 
-static gboolean
-share_nodes(gpointer data)
+static void
+share_nodes(node *n)
 {
-    qm__cluster_share_nodes(((const node *) data)->peer != NULL);
-    return G_SOURCE_CONTINUE;
+    qm__cluster_share_nodes(n->peer != NULL);
+}
+
+static void
+listen_to_libvirt(node *n)
+{
+    if (n->events != NULL)
+        qm__listener_connect(n->events);
 }
 
 static bool
@@ -167,10 +166,9 @@ is_batch_running(void)
 }
 
 /* A node that may have been the last one to take some VM. */
-static gboolean
-look_for_leavers(gpointer data)
+static void
+look_for_leavers(node *n)
 {
-    node *n = data;
     guint now = n->peer != NULL ? qm__peer_daemons(n->peer) : 0;
     bool left = now < n->daemons && now > 0;
     bool uplinks = qm__uplinks_poll(&n->uplinks);
@@ -183,12 +181,45 @@ look_for_leavers(gpointer data)
         n->news_at = qm__now();
     if (n->news_at != 0 && qm__role_count(QM_ROLE_SURVEY) == 0) {
         if (qm__survey_began() <= n->news_at)
-            (void) survey(n);
+            survey(n);
         n->news_at = 0;
     }
     n->daemons = now;
     if (n->peer != NULL)
         qm__reporter_ensure();
+}
+
+/* All of the daemon's periodic work.  What may take long starts a process. */
+static const struct {
+    unsigned every_ms;
+    void (*run)(void);
+    void (*run_for)(node *n);
+} periodic[] = {
+    {500, .run = qm__reconcile_poll},
+    {1000, .run = qm__firmware_poll},
+    {2000, .run_for = take_seat},
+    {2000, .run_for = listen_to_libvirt},
+    {2000, .run_for = look_for_leavers},
+    {3000, .run = qm__rehearsals_poll},
+    {8000, .run_for = share_nodes},
+    {10000, .run = qm__roles_start_residents},
+    {30000, .run_for = survey},
+};
+
+static gboolean
+on_tick(gpointer n)
+{
+    static uint64_t ms;
+
+    ms += TICK_MS;
+    for (size_t i = 0; i < G_N_ELEMENTS(periodic); i++) {
+        if (ms % periodic[i].every_ms != 0)
+            continue;
+        if (periodic[i].run != NULL)
+            periodic[i].run();
+        else
+            periodic[i].run_for(n);
+    }
     return G_SOURCE_CONTINUE;
 }
 
@@ -220,18 +251,15 @@ serve(node *n)
     (void) signal(SIGUSR1, SIG_IGN);
     (void) g_unix_signal_add(SIGTERM, on_signal, n);
     (void) g_unix_signal_add(SIGINT, on_signal, n);
-    qm__roles_begin();
+    qm__roles_start_residents();
     qm__scratch_files_sweep(); /* after a crash of the node */
     qm__firmware_keep();
     qm__reconcile_begin();
     qm__rehearsals_begin();
-    if (take_seat(n) == G_SOURCE_CONTINUE)
-        (void) g_timeout_add_seconds(TRY_AGAIN_S, take_seat, n);
-    (void) g_timeout_add_seconds(SURVEY_S, survey, n);
+    take_seat(n);
     qm__survey_hurry();
-    (void) survey(n);
-    (void) g_timeout_add_seconds(SHARE_S, share_nodes, n);
-    (void) g_timeout_add_seconds(LOOK_S, look_for_leavers, n);
+    survey(n);
+    (void) g_timeout_add(TICK_MS, on_tick, n);
     g_main_loop_run(n->loop);
     qm__notice("ends");
     qm__roles_end();
@@ -239,7 +267,6 @@ serve(node *n)
     qm__evacuate_end();
     qm__reconcile_end();
     leave_seat(n);
-    qm__listener_free(n->events);
     g_main_loop_unref(n->loop);
     qm__lock_release(n->lock);
     g_free(n->uplinks);

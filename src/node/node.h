@@ -72,6 +72,8 @@ void qm__pool_trial_handle(uint32_t self, const qm_message *message);
 int qm__firmware_main(void);
 /* In the daemon: from now on somebody looks. */
 void qm__firmware_keep(void);
+/* Once a second. */
+void qm__firmware_poll(void);
 
 /* --- launcher.c: a process that has the libraries loaded --- */
 

@@ -20,7 +20,6 @@
 #include "rehearsals.h"
 #include "node/reconcile/attributes.h"
 
-#define DUE_S        3   /* between checks for due rehearsals */
 #define GATHER_MS    100 /* for the other requests of one command */
 #define REQUESTS_MAX 1000
 #define END_AT_MOST  QM_S /* a stop waits for it */
@@ -31,8 +30,6 @@ static struct {
     GHashTable *running; /* the same of the batch */
     guint gather;        /* a timer */
 } now;
-
-static void start_next(void);
 
 static void start(const char *variable, const char *list);
 
@@ -47,7 +44,7 @@ on_end(int code, void *sweeping)
     if (code != 0 && sweeping == NULL)
         start(QM_REHEARSE_DUE, "");
     else
-        start_next();
+        qm__rehearsals_poll();
 }
 
 /* An empty @list only sweeps. */
@@ -63,8 +60,8 @@ start(const char *variable, const char *list)
         g_hash_table_remove_all(now.running);
 }
 
-static void
-start_next(void)
+void
+qm__rehearsals_poll(void)
 {
     g_autofree char *due = qm__rehearsal_path("due"), *list = NULL;
     GHashTable *empty = now.running;
@@ -84,17 +81,10 @@ start_next(void)
 }
 
 static gboolean
-on_tick(gpointer data)
-{
-    start_next();
-    return G_SOURCE_CONTINUE;
-}
-
-static gboolean
 on_gathered(gpointer data)
 {
     now.gather = 0;
-    start_next();
+    qm__rehearsals_poll();
     return G_SOURCE_REMOVE;
 }
 
@@ -108,7 +98,6 @@ qm__rehearsals_begin(void)
     now.running = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     (void) g_file_set_contents(started, "", 0, NULL); /* else no quiet time */
     start(QM_REHEARSE_DUE, "");
-    (void) g_timeout_add_seconds(DUE_S, on_tick, NULL);
 }
 
 /* Requests are repeated, in case this daemon has restarted. */

@@ -46,6 +46,8 @@ int qm__rehearse_main(void);
 /* --- rehearsals.c: in the daemon ------------------------------------------ */
 
 void qm__rehearsals_begin(void);
+/* Starts the next batch, if there is one. */
+void qm__rehearsals_poll(void);
 void
 qm__rehearsals_handle(qm_peer *peer, uint32_t self, const qm_message *message);
 /* Withdraws the results: nothing would mark them as outdated. */

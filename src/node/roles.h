@@ -75,8 +75,8 @@ unsigned qm__role_count(qm_role role);
 /* @pid 0: to each process of the role. */
 void qm__role_signal(qm_role role, pid_t pid, int signal);
 void qm__role_close_lifeline(qm_role role);
-/* Starts the resident roles, and restarts those that end. */
-void qm__roles_begin(void);
+/* Those that do not run. */
+void qm__roles_start_residents(void);
 /* Sends each process its at_end. */
 void qm__roles_end(void);
 

@@ -21,9 +21,8 @@
 #include "node.h"
 #include "resource-agents/launch.h"
 
-#define RESTART_S 10          /* after a resident process has ended */
-#define SLOW      (QM_S / 2)  /* a request to the launcher that has failed */
-#define AVOID     (10 * QM_S) /* the launcher, after that */
+#define SLOW  (QM_S / 2)  /* a request to the launcher that has failed */
+#define AVOID (10 * QM_S) /* the launcher, after that */
 
 typedef struct {
     qm_role role;
@@ -243,22 +242,14 @@ qm__role_close_lifeline(qm_role role)
 }
 
 /* Symbols are resolved there once, and not in each of their children. */
-static gboolean
-start_residents(gpointer unused)
+void
+qm__roles_start_residents(void)
 {
     static const char *const settings[] = {"LD_BIND_NOW", "1", NULL};
 
     for (qm_role role = 0; role < QM_ROLE_COUNT; role++)
         if (qm__roles[role].resident && qm__roles[role].limit > 0)
             (void) qm__role_spawn(role, &(qm_role_order){.settings = settings});
-    return G_SOURCE_CONTINUE;
-}
-
-void
-qm__roles_begin(void)
-{
-    (void) start_residents(NULL);
-    (void) g_timeout_add_seconds(RESTART_S, start_residents, NULL);
 }
 
 /* A resident process serves the daemon's last requests, and gets its signal

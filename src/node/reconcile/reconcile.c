@@ -17,8 +17,7 @@
 #include "virt/health-report.h"
 
 #define ROUTINE "QM_ROUTINE_PASS" /* in its environment */
-#define POLL_MS 500
-#define AGAIN_S 5 /* after a pass that failed */
+#define AGAIN_S 5                 /* after a pass that failed */
 /* An agent asks for a pass before Pacemaker has recorded its result. */
 #define FOLLOW_UP (2 * QM_S)
 #define END_TIME  (2 * QM_S) /* a stop waits for it */
@@ -36,14 +35,14 @@ on_pass_ended(int code, void *unused)
     schedule.routine = code == QM_RECONCILE_PERIOD_S && !schedule.routine;
 }
 
-static gboolean
-poll_schedule(gpointer unused)
+void
+qm__reconcile_poll(void)
 {
     static const char *const routine[] = {ROUTINE, "yes", NULL};
     bool asked = true;
 
     if (qm__role_count(QM_ROLE_RECONCILE) > 0)
-        return G_SOURCE_CONTINUE;
+        return;
     /* A pass would compete with a worker whose guest is paused. */
     if (!qm__moves_are_running() && qm__attributes_pending() &&
         !qm__rush_lasts())
@@ -55,14 +54,13 @@ poll_schedule(gpointer unused)
     else if (qm__passed(schedule.due))
         asked = false;
     else
-        return G_SOURCE_CONTINUE;
+        return;
     schedule.routine &= !asked;
     schedule.due = qm__deadline_in(AGAIN_S * QM_S);
     (void) qm__role_spawn(
         QM_ROLE_RECONCILE,
         &(qm_role_order){.settings = schedule.routine ? routine : NULL,
                          .ended = on_pass_ended});
-    return G_SOURCE_CONTINUE;
 }
 
 void
@@ -71,8 +69,7 @@ qm__reconcile_begin(void)
     qm__attributes_begin();
     qm__host_attributes_expire();
     qm__migrations_take(qm__migrations_requested(), false);
-    (void) poll_schedule(NULL);
-    (void) g_timeout_add(POLL_MS, poll_schedule, NULL);
+    qm__reconcile_poll();
 }
 
 void

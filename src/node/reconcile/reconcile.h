@@ -9,8 +9,9 @@
 #include <glib.h>
 #include "pacemaker/model/cib-model.h"
 
-/* In the daemon: runs passes from now on. */
+/* In the daemon.  A poll starts a pass if one is due. */
 void qm__reconcile_begin(void);
+void qm__reconcile_poll(void);
 void qm__reconcile_end(void);
 /* `quickmigd --reconcile`.  Its exit code is the seconds until the next pass.
  */
