@@ -29,11 +29,12 @@
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/stop-all.h"
 
-#define DAEMON     QM_SBINDIR "/quickmigd"
-#define LOOK_MS    50
-#define START_TIME (15 * QM_S)
-#define PROBE_TIME (5 * QM_S)
-#define STOP_TIME  (10 * QM_S)
+#define DAEMON      QM_SBINDIR "/quickmigd"
+#define LOOK_MS     50
+#define START_TIME  (15 * QM_S)
+#define START_AGAIN (2 * QM_S)
+#define PROBE_TIME  (5 * QM_S)
+#define STOP_TIME   (10 * QM_S)
 
 static const char metadata[] =
     "<?xml version=\"1.0\"?>\n"
@@ -163,23 +164,57 @@ migration_speed(GError **error)
     return plain;
 }
 
+static char *
+read_proc(const char *dir, const char *name)
+{
+    g_autofree char *path = g_build_filename(dir, name, NULL);
+    char *text;
+
+    return g_file_get_contents(path, &text, NULL, NULL) ? text : g_strdup("");
+}
+
+static bool
+is_named_daemon(const char *pid)
+{
+    g_autofree char *proc = g_build_filename("/proc", pid, NULL);
+    g_autofree char *name = read_proc(proc, "comm");
+
+    return strcmp(name, "quickmigd\n") == 0;
+}
+
+static bool
+is_starting(void)
+{
+    QM_EACH_FILE (name, "/proc")
+        if (g_ascii_isdigit(*name) && is_named_daemon(name))
+            return true;
+    return false;
+}
+
+/* One that dies before it has the lock is replaced while time remains. */
 static int
 start(void)
 {
     static const char *const argv[] = {DAEMON, NULL};
-    int64_t until = qm__deadline_in(START_TIME);
+    int64_t until = qm__deadline_in(START_TIME), again_at = 0;
     g_autofree char *err = NULL;
     g_autoptr(GError) error = NULL;
     int code = monitor();
 
     if (code != OCF_NOT_RUNNING)
         return code;
-    if (!qm__spawn(argv, until, &code, NULL, &err, &error))
-        return g_error_matches(error, QM_ERROR, QM_ERROR_NOT_FOUND)
-                   ? (failed(error), OCF_ERR_INSTALLED)
-                   : failed(error);
-    while ((code = monitor()) == OCF_NOT_RUNNING && !qm__passed(until))
-        (void) poll(NULL, 0, LOOK_MS);
+    do {
+        if (again_at == 0 || (qm__passed(again_at) && !is_starting())) {
+            again_at = qm__deadline_in(START_AGAIN);
+            g_clear_pointer(&err, g_free);
+            if (!qm__spawn(argv, until, &code, NULL, &err, &error))
+                return g_error_matches(error, QM_ERROR, QM_ERROR_NOT_FOUND)
+                           ? (failed(error), OCF_ERR_INSTALLED)
+                           : failed(error);
+        } else {
+            (void) poll(NULL, 0, LOOK_MS);
+        }
+    } while ((code = monitor()) == OCF_NOT_RUNNING && !qm__passed(until));
     if (code == OCF_NOT_RUNNING) {
         g_set_error(
             &error, QM_ERROR, QM_ERROR_TIMEOUT, DAEMON " does not start: %s",
@@ -219,15 +254,6 @@ monitor_or_probe(void)
     return code;
 }
 
-static char *
-read_proc(const char *dir, const char *name)
-{
-    g_autofree char *path = g_build_filename(dir, name, NULL);
-    char *text;
-
-    return g_file_get_contents(path, &text, NULL, NULL) ? text : g_strdup("");
-}
-
 static bool
 is_daemon(const char *pid)
 {
@@ -237,9 +263,8 @@ is_daemon(const char *pid)
     g_autofree char *proc = g_build_filename("/proc", pid, NULL);
     g_autofree char *fds = g_build_filename(proc, "fd", NULL);
     g_autofree char *infos = g_build_filename(proc, "fdinfo", NULL);
-    g_autofree char *name = read_proc(proc, "comm");
 
-    if (strcmp(name, "quickmigd\n") != 0 || lock == NULL)
+    if (!is_named_daemon(pid) || lock == NULL)
         return false;
     QM_EACH_FILE (fd, fds) {
         g_autofree char *info = read_proc(infos, fd);
