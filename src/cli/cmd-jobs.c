@@ -87,8 +87,9 @@ print_row(cli_table *t, const qm_migration *m)
         qm__duration((uint64_t) job->elapsed_ms * (uint64_t) QM_MS);
 
     cli_table_row(t, job->name, job->source_name, job->target_name,
-                  cli_move_mode(job), qm__phase_name(job->phase), bar, bytes,
-                  total, rate, dirty, pause, elapsed, throttle, NULL);
+                  cli_move_mode(job), qm__phase_name(qm__migration_phase(m)),
+                  bar, bytes, total, rate, dirty, pause, elapsed, throttle,
+                  NULL);
 }
 
 static void

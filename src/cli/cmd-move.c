@@ -32,10 +32,11 @@ on_notice(void *opaque, const char *text)
 }
 
 static bool
-is_new_phase(const qm_job *job)
+is_new_phase(const qm_migration *m)
 {
+    const qm_job *job = qm__migration_lead(m);
     static GData *shown; /* by the VM's name */
-    gpointer phase = GINT_TO_POINTER(job->phase + 1);
+    gpointer phase = GINT_TO_POINTER(qm__migration_phase(m) + 1);
     bool is_new = g_datalist_get_data(&shown, job->name) != phase;
 
     g_datalist_set_data(&shown, job->name, phase);
@@ -51,7 +52,7 @@ on_progress(void *opaque, const qm_migration *m)
 
     if (m == NULL && terminal)
         print_line("", false);
-    if (m == NULL || (!terminal && !is_new_phase(qm__migration_lead(m))))
+    if (m == NULL || (!terminal && !is_new_phase(m)))
         return;
     bar = cli_move_bar(m);
     line = cli_move_line(m);

@@ -12,28 +12,16 @@
 
 #define BAR 20 /* characters */
 
-static unsigned
-percent(const qm_migration *m)
-{
-    const qm_job *job = qm__migration_lead(m);
-
-    if (job->phase == QM_PHASE_DONE)
-        return 100;
-    if (job->total == 0 || job->phase < QM_PHASE_COPY)
-        return 0;
-    return (unsigned) MIN(99, job->bytes * 100 / job->total);
-}
-
 char *
 cli_move_bar(const qm_migration *m)
 {
     char bar[BAR + 1];
-    unsigned done = percent(m) * BAR / 100;
+    unsigned done = qm__migration_percent(m) * BAR / 100;
 
     memset(bar, '.', BAR);
     memset(bar, '#', done);
     bar[BAR] = '\0';
-    return g_strdup_printf("[%s] %3u %%", bar, percent(m));
+    return g_strdup_printf("[%s] %3u %%", bar, qm__migration_percent(m));
 }
 
 const char *
@@ -56,8 +44,8 @@ cli_move_line(const qm_migration *m)
 
     g_string_append_printf(line, "%s %s -> %s %s, %s: %s", job->name,
                            job->source_name, job->target_name,
-                           cli_move_mode(job), qm__phase_name(job->phase),
-                           bytes);
+                           cli_move_mode(job),
+                           qm__phase_name(qm__migration_phase(m)), bytes);
     if (job->phase == QM_PHASE_COPY && job->rate > 0)
         g_string_append_printf(line, ", %s", speed);
     if (job->phase == QM_PHASE_COPY && job->dirty_rate > 0)
@@ -101,8 +89,8 @@ cli_move_json(JsonBuilder *b, const qm_migration *m)
     cli_json_string(b, "to", job->target_name);
     cli_json_string(b, "mode", job->live ? "live" : "quick");
     cli_json_string(b, "transport", qm__transport_kind(job->direct)->name);
-    cli_json_string(b, "phase", qm__phase_name(job->phase));
-    cli_json_number(b, "percent", percent(m));
+    cli_json_string(b, "phase", qm__phase_name(qm__migration_phase(m)));
+    cli_json_number(b, "percent", qm__migration_percent(m));
     cli_json_number(b, "image_id", job->image_id);
     if (m->has_source)
         side_json(b, "source", &m->source);

@@ -138,6 +138,49 @@ after_the_commit_the_target_leads(void **state)
     assert_true(qm__migration_ended(qm__migrations_find(moves, "vm2")));
 }
 
+/* The guest dirties memory, and the destination's reports lag. */
+static void
+progress_never_goes_back(void **state)
+{
+    static const struct {
+        qm_side side;
+        qm_phase phase;
+        uint64_t bytes, total;
+        const char *shown;
+        unsigned percent;
+    } reports[] = {
+        {QM_SIDE_TARGET, QM_PHASE_READY, 0, 100, "ready", 0},
+        {QM_SIDE_SOURCE, QM_PHASE_PREPARE, 0, 100, "ready", 0},
+        {QM_SIDE_SOURCE, QM_PHASE_COPY, 93, 100, "copy", 93},
+        {QM_SIDE_SOURCE, QM_PHASE_COPY, 100, 200, "copy", 93},
+        {QM_SIDE_TARGET, QM_PHASE_PREPARE, 0, 100, "copy", 93},
+        {QM_SIDE_SOURCE, QM_PHASE_DONE, 200, 200, "committed", 99},
+        {QM_SIDE_TARGET, QM_PHASE_COPY, 10, 100, "committed", 99},
+        {QM_SIDE_TARGET, QM_PHASE_TAKEOVER, 10, 100, "takeover", 99},
+        {QM_SIDE_TARGET, QM_PHASE_DONE, 10, 100, "done", 100},
+    };
+    qm_message m[G_N_ELEMENTS(reports)];
+
+    for (size_t i = 0; i < G_N_ELEMENTS(reports); i++) {
+        g_autoptr(JsonBuilder) b = json_builder_new();
+        g_autoptr(JsonNode) root = NULL;
+        g_autoptr(GArray) moves = NULL;
+        JsonObject *o;
+
+        m[i] = progress(1, reports[i].side, 5, reports[i].phase);
+        m[i].job.bytes = reports[i].bytes;
+        m[i].job.total = reports[i].total;
+        moves = updated(m, i + 1);
+        cli_move_json(b, qm__migrations_find(moves, "vm1"));
+        root = json_builder_get_root(b);
+        o = json_node_get_object(root);
+        assert_string_equal(json_object_get_string_member(o, "phase"),
+                            reports[i].shown);
+        assert_int_equal(json_object_get_int_member(o, "percent"),
+                         reports[i].percent);
+    }
+}
+
 /* vm1 is another one's resource. */
 static void
 names_may_cross(void **state)
@@ -283,6 +326,7 @@ main(void)
         cmocka_unit_test(a_late_failure_of_an_earlier_attempt_is_ignored),
         cmocka_unit_test(after_the_commit_the_target_leads),
         cmocka_unit_test(at_rest_between_two_actions_is_no_outcome),
+        cmocka_unit_test(progress_never_goes_back),
         cmocka_unit_test(names_may_cross),
         cmocka_unit_test(nothing_to_move),
         cmocka_unit_test(without_corosync_it_is_an_error),

@@ -63,6 +63,9 @@ record_message(GArray *moves, const qm_message *message)
         m->has_target = true;
     }
     m->updated = qm__now();
+    if (!qm__migration_ended(m))
+        m->reached = qm__migration_phase(m);
+    m->percent = qm__migration_percent(m);
 }
 
 bool
@@ -126,6 +129,29 @@ qm__migration_lead(const qm_migration *m)
         m->source.phase <= QM_PHASE_DONE)
         return &m->target;
     return &m->source;
+}
+
+qm_phase
+qm__migration_phase(const qm_migration *m)
+{
+    const qm_job *lead = qm__migration_lead(m);
+    bool committed = m->has_source && lead == &m->target;
+
+    return MAX(lead->phase, MAX(m->reached, committed ? QM_PHASE_COMMITTED
+                                                      : QM_PHASE_PREPARE));
+}
+
+unsigned
+qm__migration_percent(const qm_migration *m)
+{
+    const qm_job *job = qm__migration_lead(m);
+    qm_phase phase = qm__migration_phase(m);
+
+    if (phase >= QM_PHASE_COMMITTED && phase <= QM_PHASE_DONE)
+        return MAX(m->percent, phase == QM_PHASE_DONE ? 100 : 99);
+    if (job->total == 0 || job->phase < QM_PHASE_COPY)
+        return m->percent;
+    return MAX(m->percent, (unsigned) MIN(99, job->bytes * 100 / job->total));
 }
 
 bool

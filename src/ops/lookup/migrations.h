@@ -13,8 +13,10 @@ typedef struct {
     bool has_source, has_target;
     int64_t updated; /* monotonic time of the last report */
     int64_t source_updated;
-    bool cancelling; /* somebody has asked for that, in any attempt */
-    bool over;       /* for the caller: its end has been shown */
+    qm_phase reached; /* the furthest so far, short of an end */
+    unsigned percent; /* likewise */
+    bool cancelling;  /* somebody has asked for that, in any attempt */
+    bool over;        /* for the caller: its end has been shown */
 } qm_migration;
 
 /* GArray of qm_migration. */
@@ -33,6 +35,10 @@ qm_migration *qm__migrations_of(const GArray *moves, const uint8_t *uuid);
 
 /* The side whose report is more informative now. */
 const qm_job *qm__migration_lead(const qm_migration *m);
+/* For display.  Within one attempt, neither goes back: not when the lead
+ * changes, and not when the guest dirties more memory than was copied. */
+qm_phase qm__migration_phase(const qm_migration *m);
+unsigned qm__migration_percent(const qm_migration *m);
 bool qm__migration_ended(const qm_migration *m);
 /* Pacemaker is idle with the VM on @node: is that the outcome of the migration
  * @asked?  @m may be NULL.  @waited: Pacemaker has had time to act since the
