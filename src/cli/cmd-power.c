@@ -15,8 +15,15 @@ describe(qm_power_action action, const qm_power_result *r)
     const char *already = r->changed ? "" : " already";
     g_autofree char *size = qm__bytes(r->record.image_length);
 
+    if (r->preview != NULL)
+        return g_strconcat("would ", r->preview, NULL);
     if (action == QM_POWER_START)
-        return g_strdup_printf("runs on %s%s", r->node, already);
+        return g_strdup_printf("runs on %s%s", r->node,
+                               !r->changed ? already
+                               : r->booted ? "; it was booted"
+                               : r->resumed
+                                   ? "; it has resumed from its saved memory"
+                                   : "");
     if (action == QM_POWER_REBOOT)
         return g_strdup_printf("was rebooted, and runs on %s", r->node);
     if (!r->has_record)
@@ -46,18 +53,23 @@ print_json(const qm_power_result *r, JsonBuilder *b)
 bool
 cli_power(const cli_options *o, cli_output *out, GError **error)
 {
-    const qm_power_request request = {
-        .vm = o->args[0], .action = o->action, .force = o->force};
+    const qm_power_request request = {.vm = o->args[0],
+                                      .action = o->action,
+                                      .force = o->force,
+                                      .dry_run = o->dry_run};
     g_auto(qm_power_result) result = {0};
-    g_autofree char *holder = NULL, *text = NULL;
+    g_autofree char *holder = NULL, *what = NULL, *text = NULL;
 
     if (!qm__op_power(&o->op, &request, &result, error))
         return false;
     /* Otherwise quickmigd does it a little later. */
-    if (result.has_record && result.record.state == QM_STATE_OFF)
+    if (!o->dry_run && result.has_record && result.record.state == QM_STATE_OFF)
         (void) qm__op_hold(&o->op, result.resource, &holder, NULL);
-    text = describe(request.action, &result);
-    g_string_append_printf(out->text, "%s %s\n", result.vm, text);
+    what = describe(request.action, &result);
+    text = g_strjoin(" ", result.vm, what, NULL);
     print_json(&result, out->json);
+    cli_json_bool(out->json, "dry_run", o->dry_run);
+    cli_json_string(out->json, "text", text);
+    g_string_append_printf(out->text, "%s\n", text);
     return true;
 }

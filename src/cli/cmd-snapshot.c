@@ -79,41 +79,58 @@ print_list(const qm_snapshot_result *r, const GPtrArray *snapshots,
         g_string_append_printf(out, "%s has no snapshots\n", r->info.name);
 }
 
+static char *
+describe(const cli_options *o, const qm_snapshot_result *r,
+         const qm_vm_snapshot *s)
+{
+    if (o->action == QM_SNAPSHOT_CREATE && s != NULL)
+        return g_strdup_printf("%s: snapshot %s created (%s, %s%s)",
+                               r->info.name, r->name, kind_of(r, s),
+                               s->memory ? "with memory" : "disks only",
+                               r->quiesced ? ", quiesced" : "");
+    if (o->dry_run)
+        return g_strdup_printf(
+            "%s would lose all that it has written since snapshot %s; %s",
+            r->info.name, r->name,
+            r->resumed  ? "the guest would resume from the snapshot's memory"
+            : r->booted ? "the guest would be powered off and booted"
+                        : "its next start would be a cold boot");
+    if (o->action == QM_SNAPSHOT_REVERT)
+        return g_strdup_printf(
+            "%s: reverted to snapshot %s; %s", r->info.name, r->name,
+            r->resumed  ? "the guest has resumed"
+            : r->booted ? "the guest was booted"
+                        : "it is off, and its next start is a cold boot");
+    return g_strdup_printf("%s: snapshot %s deleted", r->info.name, r->name);
+}
+
 static void
-print(const cli_options *o, qm_snapshot_action action,
-      const qm_snapshot_result *r, cli_output *out)
+print(const cli_options *o, const qm_snapshot_result *r, cli_output *out)
 {
     g_auto(GStrv) list = qm__snapshots_unpack(r->snapshots);
     g_autoptr(GPtrArray) snapshots = qm__snapshots_parse(list);
-    const qm_vm_snapshot *s = qm__snapshots_find(snapshots, r->name);
+    g_autofree char *text = NULL;
 
-    if (o->json)
-        print_json(r, snapshots, out->json);
-    else if (action == QM_SNAPSHOT_LIST)
+    print_json(r, snapshots, out->json);
+    if (o->action == QM_SNAPSHOT_LIST) {
         print_list(r, snapshots, out->text);
-    else if (action == QM_SNAPSHOT_CREATE && s != NULL)
-        g_string_append_printf(
-            out->text, "%s: snapshot %s created (%s, %s%s)\n", r->info.name,
-            r->name, kind_of(r, s), s->memory ? "with memory" : "disks only",
-            r->quiesced ? ", quiesced" : "");
-    else if (action == QM_SNAPSHOT_REVERT)
-        g_string_append_printf(out->text, "%s: reverted to snapshot %s; %s\n",
-                               r->info.name, r->name,
-                               r->resumed  ? "the guest has resumed"
-                               : r->booted ? "the guest was booted"
-                                           : "it is off");
-    else
-        g_string_append_printf(out->text, "%s: snapshot %s deleted\n",
-                               r->info.name, r->name);
+        return;
+    }
+    text = describe(o, r, qm__snapshots_find(snapshots, r->name));
+    cli_json_bool(out->json, "dry_run", o->dry_run);
+    cli_json_string(out->json, "text", text);
+    g_string_append_printf(out->text, "%s\n", text);
 }
 
 static bool
 confirm(const cli_options *o, GError **error)
 {
     if (o->action == QM_SNAPSHOT_REVERT)
-        return qm__op_may_discard(
-            &o->op, error, "Discard all that %s has written since snapshot %s?",
-            o->args[0], o->args[1]);
+        return o->dry_run ||
+               qm__op_may_discard(
+                   &o->op, error,
+                   "Discard all that %s has written since snapshot %s?",
+                   o->args[0], o->args[1]);
     return o->action != QM_SNAPSHOT_DELETE ||
            qm__op_may_discard(&o->op, error, "Delete snapshot %s of %s?",
                               o->args[1], o->args[0]);
@@ -127,13 +144,14 @@ cli_snapshot(const cli_options *o, cli_output *out, GError **error)
                                          .name = o->args[1],
                                          .description = o->description,
                                          .no_memory = o->no_memory,
-                                         .force = o->force};
+                                         .force = o->force,
+                                         .dry_run = o->dry_run};
     g_auto(qm_snapshot_result) r = {0};
     bool ok =
         confirm(o, error) && qm__data_run(&o->op, &qm__remote_snapshot,
                                           request.vm, &request, &r, error);
 
     if (ok)
-        print(o, request.action, &r, out);
+        print(o, &r, out);
     return ok;
 }

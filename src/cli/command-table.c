@@ -150,29 +150,39 @@ const cli_command cli_commands[] = {
     {"start", "VM", "Start a VM",
      "Pacemaker starts it, and it resumes from its saved memory if it has\n"
      "any. Waits until it runs. Exit code 4: no node could start it.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, DRY_RUN,
+                 CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_START},
     {"stop", "VM", "Stop a VM until it is started again",
      "Pacemaker stops it. By default its memory is saved if all its disks\n"
      "are files; otherwise the guest is shut down. Waits until it is stopped.\n"
      "Before you change or restore its disks, use shutdown or poweroff.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, DRY_RUN,
+                 CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_STOP},
     {"shutdown", "VM", "Shut a VM's guest down and leave it off",
      "Works through Pacemaker, from any node. A saved or paused guest is\n"
      "resumed first. One that does not shut down in time is powered off,\n"
      "with a warning. The next start is a cold boot.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, DRY_RUN,
+                 CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_SHUTDOWN},
     {"poweroff", "VM", "Power a VM off at once and leave it off",
      "Like pulling the plug: the guest is not notified, and saved memory is\n"
      "discarded. Works through Pacemaker, from any node.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, DRY_RUN,
+                 CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_POWEROFF},
     {"reboot", "VM", "Shut a VM's guest down and boot it on the same node",
      "Works through Pacemaker, from any node, and applies changes of the\n"
      "domain XML. A guest that does not shut down in time is powered off.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, DRY_RUN,
+                 CLI_OPT_JSON),
      .handler = cli_power, .action = QM_POWER_REBOOT},
     {"move", "VM [NODE]", "Migrate a running VM to another node",
      "Pre-copies the guest's memory while it runs, then asks Pacemaker for\n"
@@ -301,7 +311,7 @@ const cli_command cli_commands[] = {
          CLI_FLAG("force", force, "delete later snapshots if necessary"),
          CLI_FLAG("no-memory", no_memory,
                   "boot the guest instead of resuming it"),
-         CLI_OPT_YES, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+         CLI_OPT_YES, DRY_RUN, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_snapshot, .action = QM_SNAPSHOT_REVERT},
     {"snapshot delete", "VM NAME", "Delete a snapshot",
      "The VM keeps its current data, and a running guest keeps running.", 2, 2,

@@ -179,6 +179,8 @@ JsonObject *
 qm__incident_json(const qm_incident *incident)
 {
     g_autofree char *story = qm__incident_story(incident);
+    g_autoptr(GDateTime) began = g_date_time_new_from_unix_local(
+        qm__incident_first(incident)->time_us / G_USEC_PER_SEC);
     JsonArray *problems = json_array_new();
     JsonObject *o = json_object_new();
 
@@ -190,6 +192,8 @@ qm__incident_json(const qm_incident *incident)
                                   qm__level_name(incident->level));
     json_object_set_boolean_member(o, "acknowledged", incident->acknowledged);
     json_object_set_string_member(o, "text", story);
+    json_object_set_int_member(
+        o, "utc_offset", g_date_time_get_utc_offset(began) / G_USEC_PER_SEC);
     QM_EACH_IN (const qm_span, span, incident->spans)
         if (span->first->topic != QM_TOPIC_RECOVERY)
             json_array_add_object_element(problems, span_json(span));

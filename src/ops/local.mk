@@ -300,6 +300,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vm/disks.h \
 	src/ops/vm/policy.c \
 	src/ops/vm/policy.h \
+	src/ops/vm/power-plan.c \
+	src/ops/vm/power-plan.h \
 	src/ops/vm/power-wait.c \
 	src/ops/vm/power-wait.h \
 	src/ops/vm/power.c \

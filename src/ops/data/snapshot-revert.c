@@ -180,15 +180,18 @@ qm__snapshot_revert(qm_session *s, const qm_snapshot_request *request,
     g_auto(GStrv) journal = NULL;
 
     if (!qm__snapshot_layers(s, snapshot, &layers, error) ||
-        !check(s, snapshot, layers, request->force, error) ||
-        !qm__session_begin(s, error))
+        !check(s, snapshot, layers, request->force, error))
+        return false;
+    ret->resumed = !request->no_memory && can_resume(s, snapshot, layers);
+    ret->booted = s->running && !ret->resumed;
+    if (request->dry_run)
+        return true;
+    if (!qm__session_begin(s, error))
         return false;
     for (guint i = 0; i < layers->len; i++)
         if (!plan_disk(s, snapshot, layers->pdata[i], &journal, error))
             return false;
     qm__journal_add(&journal, QM_STEP_GENID, genid, NULL, NULL);
-    ret->resumed = !request->no_memory && can_resume(s, snapshot, layers);
-    ret->booted = s->running && !ret->resumed;
     return (ret->resumed ? resume : revert_images)(s, request->name, journal,
                                                    error) &&
            qm__session_end(s, history, error) &&

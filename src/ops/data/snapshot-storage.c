@@ -129,6 +129,8 @@ revert(qm_session *s, const qm_snapshot_request *request,
     }
     qm__journal_add(&journal, QM_STEP_GENID, genid, NULL, NULL);
     ret->booted = s->running;
+    if (request->dry_run)
+        return true;
     if (!qm__session_begin(s, error))
         return false;
     qm__session_leave(s);
@@ -180,7 +182,9 @@ qm__storage_snapshot_change(qm_session *s, const qm_snapshot_request *request,
                         s->name, ret->name);
     return qm__session_enter(s, error) &&
            actions[request->action].run(s, request, holders, ret, error) &&
-           qm__session_enter(s, error) && qm__session_end(s, history, error) &&
-           (!ret->booted || qm__session_start(s, error)) &&
+           (request->dry_run ||
+            (qm__session_enter(s, error) &&
+             qm__session_end(s, history, error) &&
+             (!ret->booted || qm__session_start(s, error)))) &&
            qm__storage_snapshot_list(s, ret, error);
 }

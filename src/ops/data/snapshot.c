@@ -315,6 +315,8 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         !qm__session_open(&s, ctx, jobs[request->action], request->vm, error))
         return false;
     ret->info = s.local.info;
+    if (request->dry_run && s.local.record.state == QM_STATE_SAVED)
+        qm__op_warn(ctx, "%s would lose its saved memory", s.name);
     if (qm__storage_has_snapshots(s.layers))
         return qm__storage_snapshot_change(&s, request, ret, error);
     if (!change(&s, request, ret, error))
@@ -331,7 +333,8 @@ const qm_remote_op qm__remote_snapshot = {
                          QM_FIELD(TEXT, qm_snapshot_request, name),
                          QM_FIELD(TEXT, qm_snapshot_request, description),
                          QM_FIELD(PLAIN, qm_snapshot_request, no_memory),
-                         QM_FIELD(PLAIN, qm_snapshot_request, force)),
+                         QM_FIELD(PLAIN, qm_snapshot_request, force),
+                         QM_FIELD(PLAIN, qm_snapshot_request, dry_run)),
     .result = QM_FIELDS(QM_FIELDS_INFO(qm_snapshot_result),
                         QM_FIELD(TEXT, qm_snapshot_result, name),
                         QM_FIELD(TEXT, qm_snapshot_result, snapshots),

@@ -23,7 +23,8 @@ typedef struct {
     const char *name;        /* create: NULL for the time */
     const char *description; /* may be NULL */
     bool no_memory;
-    bool force; /* a revert may delete later snapshots */
+    bool force;   /* a revert may delete later snapshots */
+    bool dry_run; /* of a revert */
 } qm_snapshot_request;
 
 typedef struct {

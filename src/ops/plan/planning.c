@@ -109,7 +109,7 @@ qm__effects_confirm(const qm_op_context *ctx, const GPtrArray *effects,
 
 bool
 qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
-                  bool stop, bool force, GError **error)
+                  bool stop, bool force, bool dry_run, GError **error)
 {
     g_autofree char *what = g_strdup_printf("%s is left as it is", vm);
     g_autoptr(qm_planner) p = NULL;
@@ -119,8 +119,11 @@ qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
     if (qm__planner_query(ctx, false, &p, &why) &&
         qm__plan_power(p, vm, start, stop, &effects, &why)) {
         qm__effects_find_reboots(ctx, effects, false);
-        return qm__effects_accept(effects, force, what, error) &&
-               qm__effects_confirm(ctx, effects, error);
+        if (!qm__effects_accept(effects, force, what, error))
+            return false;
+        if (dry_run)
+            qm__effects_announce(ctx, effects, true);
+        return dry_run || qm__effects_confirm(ctx, effects, error);
     }
     if (why->code == QM_ERROR_REFUSED && !force)
         return qm__refuse(error, "%s: %s", what, why->message);

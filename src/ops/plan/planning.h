@@ -39,7 +39,7 @@ bool qm__effects_confirm(const qm_op_context *ctx, const GPtrArray *effects,
 /* Before @vm is started, stopped or both.  REFUSED: another VM would be
  * interrupted, or that is not confirmed; see qm__effects_accept(). */
 bool qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
-                       bool stop, bool force, GError **error);
+                       bool stop, bool force, bool dry_run, GError **error);
 
 /* Adds the constraints of @plan's pinned moves, and puts @standby (may be NULL)
  * into standby, in one change of the CIB. */

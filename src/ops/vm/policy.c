@@ -258,8 +258,8 @@ check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
 
     if (priority != NULL && *priority != '\0' &&
         !g_ascii_string_to_signed(priority, 10, -1000000, 1000000, NULL, NULL))
-        return qm__fail_usage(error,
-                              "set: the priority must be a whole number");
+        return qm__fail_usage(error, "set: the priority must be a whole number "
+                                     "from -1000000 to 1000000");
     if (home != NULL && *home != '\0' && qm__cib_node(cib, home) == NULL)
         return qm__fail(error, QM_ERROR_NOT_FOUND, "the cluster has no node %s",
                         home);

@@ -129,6 +129,7 @@ qm__power_clear(qm_power *p)
     g_free(p->said);
     g_free(p->cause);
     g_free(p->polled);
+    g_free(p->preview);
 }
 
 /* --- waiting ------------------------------------------------------------- */

@@ -24,9 +24,11 @@ typedef struct {
     bool known;  /* the record is: its vault can be read */
     bool stale;  /* it says RUNNING, but that guest has ended */
     int64_t began, deadline;
-    char *said;    /* the last progress report */
-    bool changed;  /* it was not in the requested state before */
-    bool gave_way; /* then it is listed as stopped until it is probed */
+    char *said;           /* the last progress report */
+    bool changed;         /* it was not in the requested state before */
+    bool booted, resumed; /* see qm_power_result */
+    char *preview;        /* likewise */
+    bool gave_way;        /* then it is listed as stopped until it is probed */
 } qm_power;
 
 /* Reads the placement and the record, and reports the action in progress. */

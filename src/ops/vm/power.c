@@ -20,16 +20,13 @@
 #include "pacemaker/edit/temporary.h"
 #include "ops/plan/planning.h"
 #include "ops/cluster/postponed-stop.h"
-#include "power-wait.h"
+#include "power-plan.h"
 #include "ops/diagnose/stale-owner.h"
 #include "ops/registry.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/diagnose/share-status.h"
 #include "ops/cluster/target-role.h"
 #include "ops/remote/vault-contents.h"
-#include "disk/fingerprint.h"
-#include "vault/vm-disks.h"
-#include "virt/disk-host.h"
 
 #define CALL   (20 * QM_S)
 #define RELOAD (60 * QM_S)
@@ -62,10 +59,36 @@ begin(qm_power *p, GError **error)
               p->record.state == QM_STATE_SAVED);
     if (!p->request->approved &&
         !qm__approve_power(p->ctx, p->id, starts, action != QM_POWER_START,
-                           p->request->force, error))
+                           p->request->force, p->request->dry_run, error))
         return false;
-    qm__op_begin_changes(p->ctx);
+    if (!p->request->dry_run)
+        qm__op_begin_changes(p->ctx);
     return true;
+}
+
+static bool
+is_saved(const qm_power *p)
+{
+    return p->known && p->record.state == QM_STATE_SAVED;
+}
+
+/* A stopped VM may have saved memory in a vault that only another node has. */
+static void
+look_elsewhere(qm_power *p)
+{
+    if (!p->known && !p->stale && qm__power_is_nowhere(p))
+        p->known = qm__op_vault_record(p->ctx, p->target, &p->record, NULL);
+}
+
+static void
+warn_if_forced(const qm_power *p)
+{
+    if (p->known && p->record.state == QM_STATE_OFF &&
+        qm__cause_of_record(p->record.cause) == QM_CAUSE_POWERED_OFF)
+        qm__op_warn(
+            p->ctx,
+            "%s: the guest did not shut down in time, and was switched off",
+            p->name);
 }
 
 /* --- start --------------------------------------------------------------- */
@@ -89,6 +112,10 @@ bring_up(qm_power *p, GError **error)
         return false;
     if (was.state == QM_STATE_SAVED)
         qm__warn_cold_boot(p->ctx, p->target, was.sequence);
+    p->booted =
+        p->known && qm__cause_of_record(p->record.cause) == QM_CAUSE_BOOTED;
+    p->resumed = p->known && !p->booted && was.state == QM_STATE_SAVED &&
+                 p->record.image_id == was.image_id;
     return true;
 }
 
@@ -96,6 +123,10 @@ static bool
 start(qm_power *p, GError **error)
 {
     p->changed = !qm__power_runs(p);
+    if (p->request->dry_run) {
+        look_elsewhere(p);
+        return !p->changed || qm__power_preview(p, error);
+    }
     return qm__role_withdraw(p->ctx, p->id, p->deadline, error) &&
            bring_up(p, error);
 }
@@ -166,71 +197,30 @@ check_can_save(const qm_power *p, GError **error)
            qm__refuse_if_lost(p->id, why, error);
 }
 
-/* The first disk whose change could go unnoticed; NULL: none, or unknown.  The
- * start checks that again. */
-static char *
-find_blind_disk(const qm_power *p)
-{
-    qm_disk_host host =
-        qm__disk_host(p->target->hypervisor, qm__op_deadline(p->ctx));
-    g_auto(qm_vault_contents) contents = {0};
-    g_autoptr(qm_source_note) note = NULL;
-    g_autoptr(GPtrArray) layers = NULL;
-    g_autoptr(qm_vault) vault = NULL;
-
-    if (p->known && qm__vm_ref_open(p->ctx, p->target, 0, &vault, NULL))
-        (void) qm__source_note_read(vault, &note, NULL); /* else the XML's */
-    if (!qm__op_vault_contents(p->ctx, p->target, QM_CONTENTS_XML, &contents,
-                               NULL) ||
-        !qm__vm_disks(contents.xml, note, QM_DISKS_PLUGGED, &layers, NULL))
-        return NULL;
-    qm__disk_complete_chains(layers, &host);
-    QM_EACH_IN (const qm_disk, l, layers)
-        if (l->use != QM_USE_SHARED && !qm__disk_shows_writes(l, &host))
-            return g_strdup(l->target);
-    return NULL;
-}
-
-/* Returns its request; NULL: none.  @ret_saves: the memory is to be saved. */
-static char *
-plan_stop(qm_power *p, bool *ret_saves)
-{
-    g_autoptr(qm_config) config = NULL;
-    g_autofree char *disk = NULL;
-    bool known =
-        qm__cluster_config(p->id, qm__op_deadline(p->ctx), &config, NULL);
-    const qm_params *params = qm__config_params(config);
-
-    *ret_saves = known && params->stop_action == QM_STOP_SAVE;
-    if (!params->stop_by_cause)
-        return NULL;
-    if (known && p->changed)
-        disk = find_blind_disk(p);
-    if (disk == NULL || qm__stop_always_saves(qm__op_deadline(p->ctx))) {
-        qm__power_report(p, p->changed ? "saving its memory" : NULL);
-        return qm__stop_request_keep(p->known ? p->record.generation : 0,
-                                     g_get_real_time() / QM_S);
-    }
-    qm__op_progress(
-        p->ctx,
-        "%s: shutting the guest down, because a change of disk %s could go "
-        "unnoticed while its memory is saved",
-        p->name, disk);
-    *ret_saves = false;
-    return NULL;
-}
-
 static bool
 stop(qm_power *p, GError **error)
 {
     g_autofree char *request = NULL;
+    g_auto(qm_stop_plan) plan = {0};
     bool saves;
 
     p->changed = !qm__power_is_nowhere(p);
-    if (!check_can_save(p, error) ||
-        !qm__role_withdraw(p->ctx, p->id, p->deadline, error))
+    if (!check_can_save(p, error))
         return false;
-    request = plan_stop(p, &saves);
+    if (p->request->dry_run)
+        return !p->changed || qm__power_preview(p, error);
+    if (!qm__role_withdraw(p->ctx, p->id, p->deadline, error))
+        return false;
+    saves = qm__power_plan_stop(p, &plan, NULL) &&
+            plan.action == QM_STOP_SAVE && plan.why == NULL;
+    if (plan.why != NULL) {
+        qm__op_progress(p->ctx, "%s: shutting the guest down, %s", p->name,
+                        plan.why);
+    } else if (plan.by_cause) {
+        qm__power_report(p, p->changed ? "saving its memory" : NULL);
+        request = qm__stop_request_keep(p->known ? p->record.generation : 0,
+                                        g_get_real_time() / QM_S);
+    }
     if (!qm__role_stop(p->ctx, p->id, request, error) || !await_stop(p, error))
         return false;
     /* Pacemaker may have been about to start it. */
@@ -243,27 +233,12 @@ stop(qm_power *p, GError **error)
                     "%s: its memory was NOT saved: %s; see the log of the node "
                     "that ran it",
                     p->name, p->cause);
+    else if (p->changed && plan.action != QM_STOP_POWEROFF)
+        warn_if_forced(p);
     return true;
 }
 
 /* --- shutdown, poweroff -------------------------------------------------- */
-
-static bool
-is_saved(const qm_power *p)
-{
-    return p->known && p->record.state == QM_STATE_SAVED;
-}
-
-static void
-warn_if_forced(const qm_power *p)
-{
-    if (p->known && p->record.state == QM_STATE_OFF &&
-        qm__cause_of_record(p->record.cause) == QM_CAUSE_POWERED_OFF)
-        qm__op_warn(
-            p->ctx,
-            "%s: the guest did not shut down in time, and was switched off",
-            p->name);
-}
 
 /* stop_action needs no generation.  But it takes a reload, so a stop request is
  * the first choice. */
@@ -325,14 +300,6 @@ discard_memory(qm_power *p, GError **error)
            qm__power_poll(p, error);
 }
 
-/* A stopped VM may have saved memory in a vault that only another node has. */
-static void
-look_elsewhere(qm_power *p)
-{
-    if (!p->known && !p->stale && qm__power_is_nowhere(p))
-        p->known = qm__op_vault_record(p->ctx, p->target, &p->record, NULL);
-}
-
 static bool
 turn_off(qm_power *p, qm_stop action, GError **error)
 {
@@ -342,12 +309,15 @@ turn_off(qm_power *p, qm_stop action, GError **error)
 
     look_elsewhere(p);
     p->changed = !qm__power_is_nowhere(p) || is_saved(p);
-    if (!request_stop(p, action, override, error))
+    if (p->request->dry_run && p->changed)
+        return qm__power_preview(p, error);
+    if (!p->request->dry_run && !request_stop(p, action, override, error))
         return false;
     look_elsewhere(p);
     /* A stop that could not read the request has saved the guest. */
-    if (is_saved(p) && !(clean ? request_stop(p, action, true, error)
-                               : discard_memory(p, error)))
+    if (is_saved(p) && !p->request->dry_run &&
+        !(clean ? request_stop(p, action, true, error)
+                : discard_memory(p, error)))
         return false;
     if (!p->changed && !p->known &&
         !qm__vm_ref_open(p->ctx, p->target, 0, &vault, error))
@@ -416,12 +386,14 @@ reboot(qm_power *p, GError **error)
     if (!qm__power_runs(p))
         return qm__refuse(error, "%s does not run: quickmig start %s", p->name,
                           p->id);
+    p->changed = true;
+    if (p->request->dry_run)
+        return qm__power_preview(p, error);
     node = g_strdup(p->at.nodes[0]);
     ok = restart(p, node, needs_override(p, QM_STOP_SHUTDOWN), error);
     if (!set_temporary(p, 0, NULL, &why))
         qm__op_warn(p->ctx, "settings of this reboot stay for some minutes: %s",
                     why->message);
-    p->changed = true;
     return ok;
 }
 
@@ -463,7 +435,8 @@ qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
                                         [QM_POWER_POWEROFF] = "poweroff",
                                         [QM_POWER_REBOOT] = "reboot"};
     g_autoptr(qm_op_entry) entry =
-        qm__op_register(names[request->action], request->vm);
+        request->dry_run ? NULL
+                         : qm__op_register(names[request->action], request->vm);
     qm_power p = {.ctx = ctx, .request = request};
     bool ok = begin(&p, error) && run(&p, error);
 
@@ -477,6 +450,9 @@ qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
             .has_record = p.known,
             .record = p.record,
             .cause = p.known ? g_strdup(p.cause) : NULL,
+            .preview = g_steal_pointer(&p.preview),
+            .booted = p.booted,
+            .resumed = p.resumed,
             .total_us = qm__now() - p.began,
         };
     else if (p.name != NULL)
@@ -492,4 +468,5 @@ qm__power_result_clear(qm_power_result *result)
     g_clear_pointer(&result->resource, g_free);
     g_clear_pointer(&result->node, g_free);
     g_clear_pointer(&result->cause, g_free);
+    g_clear_pointer(&result->preview, g_free);
 }

@@ -22,6 +22,7 @@ typedef struct {
     qm_power_action action;
     bool force;    /* even if other VMs are interrupted */
     bool approved; /* a step of another command: no simulation or prompt */
+    bool dry_run;
 } qm_power_request;
 
 typedef struct {
@@ -31,7 +32,9 @@ typedef struct {
     bool changed;      /* false: it was in the requested state already */
     bool has_record;   /* false: its vault cannot be read on this node */
     qm_record record;
-    char *cause; /* the whole of the record's; NULL: no record */
+    char *cause;          /* the whole of the record's; NULL: no record */
+    char *preview;        /* of a dry run that would change it: "be booted" */
+    bool booted, resumed; /* by this start; neither: adopted, or unknown */
     int64_t total_us;
 } qm_power_result;
 
