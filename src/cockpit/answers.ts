@@ -4,7 +4,9 @@
  * Answers of commands that are asked once, or again when something changes.
  */
 import { useCallback, useEffect, useState } from "react";
+import { mayForce, withOption, withoutOptions } from "./model/answer.ts";
 import type { CommandError } from "./model/answer.ts";
+import type { Said } from "./model/report.ts";
 import { ask, askText, asError } from "./command.ts";
 import type { Running } from "./command.ts";
 
@@ -64,6 +66,57 @@ export function useAnswer<T>(command: string[], when = ""): Answer<T> {
 
 export function useText(command: string[]): Answer<string> {
     return useCommand<string>(command, "", askText);
+}
+
+export interface Preview {
+    /** null: it would fail */
+    text: string | null;
+    warnings: string[];
+    error: CommandError | null;
+}
+
+/* If it needs --force, the refusal is a warning of the forced one. */
+async function previewOf(command: string[], onAsk: (running: Running<Said>) => void): Promise<Preview> {
+    const running = ask<Said>(...withOption(command, "--dry-run"));
+
+    onAsk(running);
+    try {
+        return { text: (await running.answer).text, warnings: running.warnings ?? [], error: null };
+    } catch (thrown) {
+        const error = asError(thrown);
+        if (!mayForce(error) || command.includes("--force"))
+            return { text: null, warnings: [], error };
+        const forced = await previewOf(withOption(command, "--force"), onAsk);
+        return {
+            ...forced,
+            warnings: [withoutOptions(error.message), ...forced.warnings.filter(text => !error.message.includes(text))],
+        };
+    }
+}
+
+/** The dry runs that have answered so far.  They run one after the other, because there may be hundreds. */
+export function usePreviews(commands: string[][]): { previews: Preview[]; busy: boolean } {
+    const [kept, setKept] = useState<{ key: string; previews: Preview[] } | null>(null);
+    const key = JSON.stringify(commands);
+    const previews = kept?.key === key ? kept.previews : [];
+    const next = JSON.stringify(commands[previews.length] ?? null);
+
+    useEffect(() => {
+        const command = JSON.parse(next) as string[] | null;
+        let wanted = true;
+        let stop: () => void = () => undefined;
+
+        if (command !== null)
+            void previewOf(command, running => { stop = running.stop; }).then(preview => {
+                if (wanted)
+                    setKept(before => ({ key, previews: [...before?.key === key ? before.previews : [], preview] }));
+            });
+        return () => {
+            wanted = false;
+            stop();
+        };
+    }, [key, next]);
+    return { previews, busy: previews.length < commands.length };
 }
 
 /** The time, every so often; in microseconds since 1970. */

@@ -7,7 +7,7 @@
  * (run) has a session of its own: a move or a drain goes on when the page is
  * closed, and interrupt() is Ctrl-C.
  */
-import { CommandError, Lines, readAnswer, warningsIn } from "./model/answer.ts";
+import { CommandError, Lines, readAnswer, warningsIn, withOption } from "./model/answer.ts";
 import type { Ending } from "./model/answer.ts";
 import { hostsIn, LEFT, readSent, stepText } from "./model/leave.ts";
 import type { SendResult } from "./model/leave.ts";
@@ -41,10 +41,8 @@ function collect(args: string[], onText: (text: string) => void, input?: string)
     };
 }
 
-/* What follows "--" is no option. */
 function inJson(command: string[]): string[] {
-    const names = command.indexOf("--");
-    return ["quickmig", ...command.toSpliced(names < 0 ? command.length : names, 0, "--json")];
+    return ["quickmig", ...withOption(command, "--json")];
 }
 
 export function askText(...command: string[]): Running<string> {
@@ -63,6 +61,7 @@ export function ask<T>(...command: string[]): Running<T> {
     const process = collect(inJson(command), text => { output += text; });
     return {
         answer: process.ended.then(ending => readAnswer<T>(output, ending)),
+        warnings: process.warnings,
         stop: process.close,
     };
 }

@@ -10,6 +10,7 @@ import { CommandError, Lines, readAnswer } from "./model/answer.ts";
 import type { Ending } from "./model/answer.ts";
 import { apply } from "./model/cluster.ts";
 import type { Cluster } from "./model/cluster.ts";
+import { inBrowserZone } from "./model/incident.ts";
 import type { Incident } from "./model/incident.ts";
 import type { JobsReport, StatusLine } from "./model/report.ts";
 import { asError } from "./command.ts";
@@ -117,7 +118,7 @@ class Feed<Line, State> {
 const clusterFeed = new Feed<StatusLine, Cluster>(["status"], apply);
 const jobsFeed = new Feed<JobsReport, JobsReport>(["jobs"], (_before, line) => line);
 const incidentsFeed = new Feed<{ incidents: Incident[] }, Incident[]>(["incidents", "--all"],
-    (_before, line) => line.incidents);
+    (_before, line) => line.incidents.map(inBrowserZone));
 
 export function useCluster(): Seen<Cluster> {
     return useSyncExternalStore(clusterFeed.subscribe, clusterFeed.snapshot);

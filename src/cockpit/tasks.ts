@@ -7,6 +7,7 @@
 import { useSyncExternalStore } from "react";
 import { asError, findDrains, run, sendAway } from "./command.ts";
 import type { Running } from "./command.ts";
+import { withOption } from "./model/answer.ts";
 import type { CommandError } from "./model/answer.ts";
 import type { SendResult } from "./model/leave.ts";
 import { _, fill } from "./model/text.ts";
@@ -24,6 +25,8 @@ export interface Task {
     warnings?: string[];
     /** a dialog shows it */
     watched: boolean;
+    /** somebody has asked to cancel it */
+    cancelling?: boolean;
     stop: () => void;
     /** repeats it with --force; returns the new task */
     force?: () => number;
@@ -41,6 +44,21 @@ function change(next: Task[]): void {
 
 function update(id: number, changes: Partial<Task>): void {
     change(tasks.map(task => task.id === id ? { ...task, ...changes } : task));
+}
+
+export function expectCancel(key: string): void {
+    change(tasks.map(task => task.key === key && task.state === "running" ? { ...task, cancelling: true } : task));
+}
+
+/** A cancel is no failure.  A cancelled move exits as refused. */
+export function variantOf({ state, error, warnings, cancelling }: Task): "success" | "info" | "warning" | "danger" {
+    if (state === "done")
+        return warnings?.length ? "warning" : "success";
+    return error?.code === "cancelled" || (cancelling && error?.code === "refused") ? "info" : "danger";
+}
+
+export function moveKey(resource: string): string {
+    return `move ${resource}`;
 }
 
 export function drainKey(node: string): string {
@@ -63,8 +81,13 @@ export async function takeUpDrains(): Promise<void> {
 }
 
 function follow<T>(id: number, key: string, title: string, running: Running<T>, told: (result: T) => string): number {
+    const stop = (): void => {
+        expectCancel(key);
+        running.stop();
+    };
+
     change([...tasks.filter(t => t.key !== key || t.state === "running"),
-        { id, key, title, state: "running", text: "", error: null, watched: false, stop: running.stop }]);
+        { id, key, title, state: "running", text: "", error: null, watched: false, stop }]);
     running.answer.then(told).then(
         text => { update(id, { state: "done", text, warnings: running.warnings ?? [] }); },
         (error: unknown) => { update(id, { state: "failed", error: asError(error) }); });
@@ -75,7 +98,7 @@ function follow<T>(id: number, key: string, title: string, running: Running<T>, 
 export function begin<T>(key: string, title: string, command: string[], told: (result: T) => string): number {
     const id = follow(++lastId, key, title, run<T>(...command), told);
 
-    update(id, { force: () => begin(key, title, command.toSpliced(Math.max(command.indexOf("--"), 1), 0, "--force"), told) });
+    update(id, { force: () => begin(key, title, withOption(command, "--force"), told) });
     return id;
 }
 

@@ -50,6 +50,32 @@ async function act(page, vm, entry) {
     return page.getByRole("dialog");
 }
 
+async function previewIn(dialog) {
+    await dialog.locator("[aria-busy=true]").waitFor({ state: "detached", timeout: LONG });
+    return dialog.innerText();
+}
+
+async function dismissed(page) {
+    const text = await outcome(page).innerText({ timeout: LONG });
+    await outcome(page).getByRole("button", { name: /^Close/ }).click();
+    await outcome(page).waitFor({ state: "detached" });
+    return text;
+}
+
+/** Records every state of a dialog's progress bar in window.shown; -1: "Preparing" without a bar. */
+function recordProgress(page) {
+    return page.evaluate(() => {
+        window.shown = [];
+        new MutationObserver(() => {
+            const dialog = document.querySelector("[role=dialog]");
+            const percent = dialog?.querySelector("[role=progressbar]")?.getAttribute("aria-valuenow") ??
+                (dialog?.textContent.includes("Preparing") ? -1 : null);
+            if (percent !== null && Number(percent) !== window.shown.at(-1))
+                window.shown.push(Number(percent));
+        }).observe(document.body, { subtree: true, childList: true, attributes: true });
+    });
+}
+
 /** The wizard, up to its first step. */
 async function choose(page, vm) {
     await button(row(page, vm), `Move ${vm}`).click();
@@ -116,10 +142,14 @@ const steps = {
         await fits((await choose(page, vm)).locator(".pf-v6-c-wizard__main"), "dark: dialog");
     },
 
-    /** Start, Stop or Reboot. */
-    async power(page, vm, what) {
-        await button(await act(page, vm, what), what).click();
-        say(await outcome(page).innerText());
+    /** Start, Stop and the like: "preview | result", with its colour. */
+    async power(page, vm, ...actions) {
+        for (const what of actions) {
+            const dialog = await act(page, vm, what);
+            const preview = await previewIn(dialog);
+            await button(dialog, what).click();
+            say(`${preview} | ${await dismissed(page)}`);
+        }
     },
 
     async details(page, vm) {
@@ -132,10 +162,13 @@ const steps = {
 
     async place(page, vm, home, other) {
         const dialog = await act(page, vm, "Placement");
-        await dialog.getByLabel("Priority").fill("5");
+        await dialog.getByLabel("Priority").fill("99999999999"); /* refused: the other fields must stay */
         await dialog.getByLabel("Home node").selectOption(home);
         for (const name of ["Keep apart from", "Start after"])
             await dialog.getByRole("group", { name }).getByLabel(other, { exact: true }).check();
+        await button(dialog, "Apply").click();
+        say(await dialog.getByRole("heading", { name: /priority must be/ }).innerText());
+        await dialog.getByLabel("Priority").fill("5");
         await check(page, "placement");
         await button(dialog, "Apply").click();
         say(await outcome(page).innerText());
@@ -152,20 +185,31 @@ const steps = {
         say(refusal);
     },
 
-    /** Takes a snapshot, reverts to it, deletes it; backs up, restores and clones. */
+    /** Takes a snapshot with memory or of the disks, reverts to it, and deletes it. */
+    async snapshot(page, vm, name, kind) {
+        const dialog = await act(page, vm, "Snapshots");
+        await dialog.getByRole("heading", { name: "Loading" }).waitFor({ state: "detached", timeout: LONG });
+        await dialog.getByLabel("Name of a new").fill(name);
+        if (kind === "disks")
+            await dialog.getByLabel("Disks only").check();
+        await button(dialog, "Take a snapshot").click();
+        say(await dismissed(page));
+        for (const action of ["Revert", "Delete"]) {
+            await button(await act(page, vm, "Snapshots"), action).click({ timeout: LONG });
+            const preview = await previewIn(dialog);
+            await button(dialog, action).click();
+            say(`${preview} | ${await dismissed(page)}`);
+        }
+    },
+
+    /** Backs up, restores and clones. */
     async data(page, vm, directory) {
         const submit = async (dialog, action, result) => {
             await button(dialog, action).click({ timeout: LONG });
             await page.locator(".pf-v6-c-alert-group").getByText(result).waitFor({ timeout: LONG });
             say(result);
         };
-        const dialog = await act(page, vm, "Snapshots");
-        await dialog.getByLabel("Name of a new").fill("first");
-        await submit(dialog, "Take a snapshot", "The snapshot is taken");
-        for (const [action, result] of [["Revert", "Reverted to first"], ["Delete", "first is deleted"]]) {
-            await button(await act(page, vm, "Snapshots"), action).click({ timeout: LONG });
-            await submit(dialog, action, result);
-        }
+        const dialog = page.getByRole("dialog");
         await (await act(page, vm, "Back up")).getByLabel("Backup directory").fill(directory);
         await submit(dialog, "Back up", "is backed up");
         await (await act(page, vm, "Restore")).getByLabel("Backup directory").fill(directory);
@@ -211,8 +255,13 @@ const steps = {
     },
 
     async move(page, vm, target) {
+        await recordProgress(page);
         const dialog = await begin(page, vm, target);
-        await dialog.getByText(/ runs on |was not moved/).waitFor();
+        await dialog.getByText(/ runs on |was not moved/).waitFor({ timeout: LONG });
+        const shown = await page.evaluate(() => window.shown);
+        if (shown.some((percent, i) => percent < shown[i - 1]))
+            throw new Error(`the progress went back: ${shown.join()}`);
+        say(`progress: ${shown.join()}`);
         say(await dialog.innerText());
         await button(dialog, "Close").last().click();
         await row(page, vm).locator("td[data-label=Node]").getByText(target, { exact: true }).waitFor();
@@ -279,7 +328,7 @@ const steps = {
         await dialog.getByText("Copying its memory").waitFor();
         await picture(page, "moving");
         await button(dialog, `Cancel the move of ${vm}`).click();
-        await dialog.getByText("was not moved").waitFor();
+        await dialog.locator(".pf-v6-c-alert.pf-m-info").getByText("was not moved").waitFor();
         say(await dialog.innerText());
     },
 
@@ -439,6 +488,16 @@ const steps = {
         say(await page.locator("table").innerText());
     },
 
+    /** Its events, oldest first, once the newest has @text: "title (downtime);" each. */
+    async past(page, text) {
+        await go(page, "Jobs and history");
+        const rows = page.getByRole("grid", { name: "History" }).locator("tbody tr");
+        await rows.first().filter({ hasText: new RegExp(text) }).waitFor();
+        const column = name => rows.locator(`td[data-label=${name}]`).allInnerTexts();
+        const downtimes = await column("Downtime");
+        say((await column("Event")).map((title, i) => `${title} (${downtimes[i]});`).reverse().join(" "));
+    },
+
     async receiver(page, url) {
         await go(page, "Events");
         await page.getByLabel("Mail address or webhook URL").fill(url);
@@ -454,6 +513,9 @@ const steps = {
         await picture(page, "failover");
         await page.locator(".qm-incident").getByText(`${vm} was booted`).waitFor({ timeout: LONG });
         await picture(page, "incident");
+        const banner = await page.locator(".qm-incident").first().innerText();
+        if (!/ (\d\d:\d\d):\d\d: \S+ failed at \1/.test(banner))
+            throw new Error(`two time zones: ${banner}`);
         await button(page, "Timeline").click();
         await page.getByRole("img", { name: `${vm} went down` }).waitFor();
         await page.getByRole("list", { name: "Legend" }).getByText("Outage", { exact: true }).waitFor();
@@ -483,7 +545,10 @@ const browser = await chromium.launch({
     args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
         "--disable-component-update", "--disable-sync"],
 });
-const page = await browser.newPage({ viewport: { width: WIDTH, height: 600 }, reducedMotion: "reduce" });
+const page = await browser.newPage({
+    viewport: { width: WIDTH, height: 600 }, reducedMotion: "reduce",
+    timezoneId: PAGE_PICTURES ? undefined : "Asia/Kathmandu", /* not the nodes' */
+});
 page.setDefaultTimeout(20_000 * PATIENCE);
 page.on("pageerror", error => faults.push(String(error)));
 let code = 0;

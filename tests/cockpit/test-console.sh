@@ -217,7 +217,7 @@ rebooted() {
     say "--- rebooted"
     before=$(guest_boot_id web)
     page power web Reboot
-    says "web runs on"
+    says "web was rebooted, and runs on"
     guest_wait_boot web "$before" 60 || die "web was not rebooted"
 }
 

@@ -4,7 +4,8 @@
 # all: a failover on the page
 # timeout: 600
 #
-# The page adds a receiver, and shows a node failure during and after its failover.
+# The page adds a receiver, and shows a node failure during and after its failover, in
+# another time zone.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
@@ -28,4 +29,7 @@ lab fencing slow 10
 page incident web "$QM_LAB_DIR/watching"
 wait $!
 says "n2 failed at"
+page past 'Failed over.*[0-9] (s|min)'
+[[ $SAID == "Protected (–);"*"Failed over ("[0-9]* && $SAID != *Booted* ]] ||
+    die "the history is not: protected, and failed over with a downtime"
 prints 'no new incidents' on n1 quickmig incidents || die "it is not acknowledged"

@@ -6,7 +6,7 @@
 #
 # The page shows a VM of another node, changes its placement, moves its disk, and acts
 # on several VMs.  It states the pauses of protect and unprotect, and warns of a VM that
-# cannot be saved.
+# cannot be saved.  A migration's progress never goes back, and its cancel is not red.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
@@ -33,10 +33,20 @@ on n1 virsh -q define "$QM_LAB_DIR/bound.xml"
 page restartOnly
 says "invtsc"
 on n1 virsh -q undefine bound
-vm_create web lun -- --live-safe --memory 96
-vm_create db lun -- --live-safe --memory 96
+vm_create web lun compress=none -- --live-safe --memory 96 --ip 10.77.0.101
+vm_create db lun stop_action= -- --live-safe --memory 96
 vm_start web
 vm_start db
+[[ $(vm_node web) == n1 ]] || vm_move web n1
+lab limit n1 "$((90 / ${QM_PATIENCE:-3}))mbit" storage
+page cancel web n2
+lab limit n1 none storage
+cluster_idle
+page move web n2
+says "web runs on n2"
+page power db Stop Start
+says "db would be shut down, because a change of disk vda could go unnoticed"
+says "db would be booted"
 page place web n2 db
 says "The placement of web is changed"
 vm_wait_node web n2

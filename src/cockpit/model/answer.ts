@@ -102,3 +102,9 @@ export function withoutOptions(message: string): string {
 export function mayForce(error: CommandError): boolean {
     return error.canForce || error.message.includes("--force");
 }
+
+/** What follows "--" is no option. */
+export function withOption(command: string[], option: string): string[] {
+    const names = command.indexOf("--");
+    return command.toSpliced(names < 0 ? command.length : names, 0, option);
+}

@@ -25,6 +25,8 @@ export interface Incident {
     severity: "warning" | "error";
     acknowledged: boolean;
     text: string;
+    /** of the times in the text, in seconds */
+    utc_offset?: number;
     problems: Span[];
 }
 
@@ -34,6 +36,20 @@ export interface Lane {
     bars: { span: Span; left: number; width: number; lastedUs: number }[];
     /** all of its outages together, without warnings; null: it had none */
     outageUs: number | null;
+}
+
+/** Converts the times in its text from the node's time zone to the browser's, which the page uses. */
+export function inBrowserZone(incident: Incident): Incident {
+    const { text, began_us, utc_offset } = incident;
+
+    if (utc_offset === undefined)
+        return incident;
+    const shift = -new Date(began_us / 1000).getTimezoneOffset() - utc_offset / 60;
+    return {
+        ...incident,
+        text: text.replace(/(?<= at )(\d\d):(\d\d)(?![\d:]\w)/g, (_time, hours: string, minutes: string) =>
+            new Date(Date.UTC(1970, 0, 2, Number(hours), Number(minutes) + shift)).toISOString().slice(11, 16)),
+    };
 }
 
 const NARROWEST = 0.5; /* percent */

@@ -4,15 +4,17 @@
  * What has happened to the VMs, made from the transitions in their vaults: a
  * move is four of them, and people ask for moves.
  */
-import type { HistoryEntry, VmHistory, VmState } from "./report.ts";
+import type { Incident } from "./incident.ts";
+import type { HistoryEntry, Vm, VmHistory, VmState } from "./report.ts";
 import { _ } from "./text.ts";
 
 export type EventKind = "moved" | "restored" | "booted" | "recovered" | "saved" | "stopped" | "stayed" |
-    "failed" | "changed";
+    "unsaved" | "taken" | "failed" | "changed";
 
 export interface PastEvent {
     id: string;
     vm: string;
+    uuid?: string | undefined;
     kind: EventKind;
     timeUs: number;
     from: string | null;
@@ -29,14 +31,25 @@ export const KINDS: Record<EventKind, () => string> = {
     booted: () => _("Booted"),
     recovered: () => _("Failed over"),
     saved: () => _("Saved"),
-    stopped: () => _("Shut down"),
+    stopped: () => _("Off"),
+    unsaved: () => _("Save failed"),
+    taken: () => _("Adopted"),
     failed: () => _("Start failed"),
     changed: () => _("Configuration changed"),
     stayed: () => _("Migration aborted"),
 };
 
-/* The causes that src/ops/data and src/ops/backup store. */
-const OF_DATA: [RegExp, () => string][] = [
+/* Stored causes that say more than their transition. */
+const TITLES: [RegExp, () => string][] = [
+    [/^taken over from libvirt/, () => _("Protected")],
+    [/^(handed back to libvirt|unprotected)/, () => _("Unprotected")],
+    [/^not taken over/, () => _("Not protected")],
+    [/^vault rebuilt/, () => _("Vault rebuilt")],
+    [/^guest paused outside/, () => _("Paused")],
+    [/^guest resumed outside/, () => _("Resumed")],
+    [/^saved state discarded/, () => _("Saved memory discarded")],
+    [/^powered off/, () => _("Powered off")],
+    [/^(the |save failed, )?guest shut down/, () => _("Shut down")],
     [/^backed up as /, () => _("Backed up")],
     [/^backup failed: /, () => _("Backup failed")],
     [/^restored from backup /, () => _("Restored from a backup")],
@@ -45,12 +58,12 @@ const OF_DATA: [RegExp, () => string][] = [
     [/^snapshot .* deleted$/, () => _("Snapshot deleted")],
 ];
 
-function dataTitle(cause: string): string | undefined {
-    return OF_DATA.find(([pattern]) => pattern.test(cause))?.[1]();
+function causeTitle(cause: string): string | undefined {
+    return TITLES.find(([pattern]) => pattern.test(cause))?.[1]();
 }
 
 export function titleOf(event: PastEvent): string {
-    return dataTitle(event.cause) ?? KINDS[event.kind]();
+    return causeTitle(event.cause) ?? KINDS[event.kind]();
 }
 
 function runs(state: VmState): boolean {
@@ -65,31 +78,36 @@ interface Saving {
     stop: boolean;
 }
 
-/* A stored format: see src/base/cause.c. */
+/* Stored formats: see src/base/cause.c. */
 const STOPPING = "saving state for a stop";
+const BOOTED = "booted";
 
 /* A boot is recorded before it is tried.  If it fails, a later entry has the reason,
  * and the stop that cleans up is no event. */
-function kindOf(entry: HistoryEntry, before: HistoryEntry | undefined, runsOn: string | null,
-    saving: Saving | null): EventKind | null {
+function kindOf(entry: HistoryEntry, before: HistoryEntry | undefined, after: HistoryEntry | undefined,
+    runsOn: string | null, saving: Saving | null): EventKind | null {
     const sameRun = entry.generation !== undefined && entry.generation === before?.generation;
+    const cause = entry.cause ?? "";
     if (entry.failed)
         return runs(entry.to) && !sameRun ? null : "failed";
     if (before?.failed && runs(before.to) && entry.to === "OFF")
         return null;
-    if (entry.from === entry.to && (dataTitle(entry.cause ?? "") !== undefined || (runs(entry.to) && sameRun)))
+    if (entry.from === entry.to && (causeTitle(cause) !== undefined || (runs(entry.to) && sameRun)))
         return "changed";
     if (entry.direct)
         return runs(entry.to) ? "moved" : null;
-    if (entry.from === "RESTORING" && runs(entry.to))
-        return saving !== null && !saving.stop && saving.node !== entry.node ? "moved" : "restored";
-    if (entry.from === "SAVING" && runs(entry.to) && entry.node === runsOn)
-        return "stayed";
-    if (runs(entry.to))
-        return runs(entry.from) && runsOn !== null && entry.node !== runsOn ? "recovered" : "booted";
-    if (entry.to === "OFF" && entry.from !== "OFF")
-        return "stopped";
-    return null;
+    if (entry.to === "SAVED")
+        return entry.from === "SAVING" && (saving?.stop || after?.to !== "RESTORING") ? "saved" : null;
+    if (!runs(entry.to))
+        return entry.to === "OFF" && entry.from !== "OFF" ? "stopped" : null;
+    if (cause.startsWith(BOOTED))
+        return cause.startsWith(`${BOOTED}: owner lost`) || (["RUNNING", "SAVING"].includes(entry.from) &&
+            runsOn !== null && entry.node !== runsOn) ? "recovered" : "booted";
+    if (entry.from === "RESTORING")
+        return saving !== null && saving.node !== entry.node ? "moved" : "restored";
+    if (entry.from === "SAVING")
+        return saving?.stop ? "unsaved" : "stayed";
+    return "taken";
 }
 
 function eventsOf(history: VmHistory): PastEvent[] {
@@ -103,11 +121,12 @@ function eventsOf(history: VmHistory): PastEvent[] {
         events.push({
             id: `${history.uuid ?? name}/${String(entry.sequence)}`,
             vm: name,
+            uuid: history.uuid,
             kind,
             timeUs: entry.time_us,
             from: kind === "moved" ? whole?.node ?? runsOn : kind === "recovered" ? runsOn : null,
             to: entry.node,
-            pauseUs: entry.pause_us,
+            pauseUs: kind === "saved" ? 0 : entry.pause_us, /* it ends with the restore */
             bytes: entry.bytes > 0 ? entry.bytes : whole?.bytes ?? 0,
             tookUs: whole !== null ? entry.time_us - whole.beganUs : entry.duration_us,
             cause: entry.cause ?? "",
@@ -115,27 +134,37 @@ function eventsOf(history: VmHistory): PastEvent[] {
     };
 
     for (const [i, entry] of history.entries.entries()) {
-        const kind = kindOf(entry, history.entries[i - 1], runsOn, saving);
+        const kind = kindOf(entry, history.entries[i - 1], history.entries[i + 1], runsOn, saving);
         if (entry.to === "SAVING")
             saving = { beganUs: entry.time_us, node: entry.node, bytes: 0, stop: entry.cause === STOPPING };
         else if ((entry.to === "SAVED" || (entry.direct && entry.to === "OFF")) && saving !== null)
             saving.bytes = entry.bytes;
         if (kind !== null)
             add(kind, entry);
-        if (kind !== null && !entry.failed)
+        if (kind !== null && kind !== "changed" && !entry.failed && (kind !== "saved" || saving?.stop))
             saving = null;
         if (runs(entry.to) && !entry.failed && kind !== "changed")
             runsOn = entry.node;
     }
-    const last = history.entries.at(-1);
-    if (last?.to === "SAVED" && !last.failed)
-        add("saved", last);
     return events;
 }
 
 /** Newest first. */
 export function pastOf(histories: VmHistory[]): PastEvent[] {
     return histories.flatMap(eventsOf).sort((a, b) => b.timeUs - a.timeUs);
+}
+
+/** A boot that ended an outage has that as its downtime. */
+export function withOutages(events: PastEvent[], incidents: Incident[], vms: Vm[]): PastEvent[] {
+    const resources = new Map(vms.map(vm => [vm.uuid, vm.resource]));
+    const outages = incidents.flatMap(incident => incident.problems).filter(p => p.severity === "error");
+
+    return events.map(e => e.kind !== "booted" && e.kind !== "recovered" ? e : {
+        ...e,
+        pauseUs: Math.max(e.pauseUs, ...outages.map(({ vm, began_us, ended_us }) =>
+            vm !== null && vm === resources.get(e.uuid) && ended_us !== null &&
+            began_us <= e.timeUs && e.timeUs <= ended_us ? ended_us - began_us : 0)),
+    });
 }
 
 export interface Filter {

@@ -155,12 +155,9 @@ export interface StatusLine {
     error?: Failure | null;
 }
 
-export interface StartResult {
-    vm: string;
-    resource: string;
-    state: VmState;
-    node: string | null;
-    changed: boolean;
+/** A result or preview in the command's own words. */
+export interface Said {
+    text: string;
 }
 
 export interface DrainResult {

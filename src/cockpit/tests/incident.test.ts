@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { moment } from "../model/format.ts";
-import { lastOutage, timelineOf } from "../model/incident.ts";
+import { inBrowserZone, lastOutage, timelineOf } from "../model/incident.ts";
 import type { Incident, Span } from "../model/incident.ts";
 
 function span(subject: string, vm: string | null, began_us: number, ended_us: number | null): Span {
@@ -34,6 +34,17 @@ test("a lane's duration is that of its outages", () => {
 test("a banner's time has the 24-hour clock of its text", () => {
     assert.match(moment(new Date(2027, 0, 1, 20, 6, 43).getTime() * 1000), / 20:06:43$/);
     assert.match(moment(new Date(2027, 0, 1, 0, 6, 43).getTime() * 1000), / 00:06:43$/);
+});
+
+test("the times in its text are in the browser's zone", () => {
+    const began = new Date(2027, 0, 1, 0, 14);
+    const text = (ahead: number, time: string): string => inBrowserZone({
+        ...incident, began_us: began.getTime() * 1000, utc_offset: (ahead - began.getTimezoneOffset()) * 60,
+        text: `n3 failed at ${time}. n3 could not be fenced at ${time}: no route at 10:00:aa`,
+    }).text;
+
+    for (const [ahead, time] of [[0, "00:14"], [-60, "23:14"], [345, "05:59"]] as const)
+        assert.equal(text(ahead, time), "n3 failed at 00:14. n3 could not be fenced at 00:14: no route at 10:00:aa");
 });
 
 test("an outage is the last downtime until the next migration", () => {

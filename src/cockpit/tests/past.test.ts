@@ -6,7 +6,8 @@ import { chartOf, median } from "../model/chart.ts";
 import { harmless } from "../model/finding.ts";
 import { ago, bytes, duration } from "../model/format.ts";
 import { canCancel, jobOf, progressText } from "../model/job.ts";
-import { filterPast, lastPauses, pastOf, pausesOf, titleOf } from "../model/past.ts";
+import { filterPast, lastPauses, pastOf, pausesOf, titleOf, withOutages } from "../model/past.ts";
+import type { HistoryEntry } from "../model/report.ts";
 import { count, fill } from "../model/text.ts";
 import { aJob, aVm, entry } from "./samples.ts";
 
@@ -56,9 +57,50 @@ test("a stop that saves, and a start, are no move", () => {
     assert.deepEqual(kinds(saved), ["saved"]);
     assert.deepEqual(kinds([...saved, entry("n1", "SAVED", "RESTORING"), entry("n1", "RESTORING", "RUNNING")]),
         ["restored"]);
+    assert.deepEqual(kinds([...saved, entry("n1", "SAVED", "SAVED", { cause: "new domain XML" })]), ["saved"]);
     assert.deepEqual(kinds([entry("n1", "RUNNING", "SAVING", { cause: "saving state for a stop" }),
         entry("n1", "SAVING", "SAVED"), entry("n2", "SAVED", "RESTORING"), entry("n2", "RESTORING", "RUNNING")]),
-    ["restored"]);
+    ["restored", "saved"]);
+});
+
+function titles(...entries: HistoryEntry[]): string[] {
+    return pastOf([{ vm: "web", vault: "v", error: null, entries }]).map(titleOf).reverse();
+}
+
+test("only a boot is called one, and only a shutdown", () => {
+    const cases: [HistoryEntry["from"], HistoryEntry["to"], string, string][] = [
+        ["OFF", "RUNNING", "taken over from libvirt", "Protected"],
+        ["OFF", "RUNNING", "adopted: the guest was started outside the cluster", "Adopted"],
+        ["OFF", "RUNNING", "booted: VM was off", "Booted"],
+        ["RESTORING", "RUNNING", "booted: state could not be restored", "Booted"],
+        ["SAVING", "RUNNING", "booted: lost while its state was being saved", "Booted"],
+        ["RUNNING", "RUNNING", "booted: owner lost", "Failed over"],
+        ["RUNNING", "RUNNING", "guest paused outside quickmig", "Paused"],
+        ["RUNNING", "OFF", "the guest shut down", "Shut down"],
+        ["RUNNING", "OFF", "powered off", "Powered off"],
+        ["RUNNING", "OFF", "guest had ended", "Off"],
+        ["RUNNING", "OFF", "handed back to libvirt, with its memory", "Unprotected"],
+        ["SAVED", "OFF", "saved state discarded by an administrator", "Saved memory discarded"],
+    ];
+
+    for (const [from, to, cause, title] of cases)
+        assert.deepEqual(titles(entry("n1", from, to, { cause })), [title]);
+    assert.deepEqual(titles(entry("n1", "RUNNING", "SAVING", { cause: "saving state for a stop" }),
+        entry("n1", "SAVING", "RUNNING")), ["Save failed"]);
+});
+
+test("a failover has the downtime of its outage", () => {
+    const boot = entry("n2", "RUNNING", "RUNNING", { cause: "booted: owner lost" });
+    const past = pastOf([{ vm: "web", uuid: "b9e9", vault: "v", error: null, entries: [boot] }]);
+    const downtime = (vm: string, began: number, ended: number): number | undefined => {
+        const common = { id: "", severity: "error" as const, text: "",
+            began_us: boot.time_us + began, ended_us: boot.time_us + ended };
+        const problems = [{ ...common, time_us: 0, type: "", subject: vm, vm }];
+
+        return withOutages(past, [{ ...common, acknowledged: true, problems }], [aVm({ resource: "r" })])[0]?.pauseUs;
+    };
+
+    assert.deepEqual([downtime("r", -20, 4), downtime("db", -20, 4), downtime("r", -20, -4)], [24, 0, 0]);
 });
 
 test("jobs: whose, how far, and whether they can be cancelled", () => {

@@ -56,7 +56,7 @@ test("a start that fails on every node is one problem", () => {
 
 test("neither a failed start nor an edit is a boot", () => {
     const entries = [
-        entry("n1", "OFF", "RUNNING", { generation: 1 }),
+        entry("n1", "OFF", "RUNNING", { generation: 1, cause: "booted: VM was off" }),
         entry("n1", "RUNNING", "RUNNING", { generation: 1, cause: "disk vdb attached" }),
         entry("n2", "RUNNING", "RUNNING", { generation: 2, failed: true, cause: "boot attempted" }),
         entry("n2", "RUNNING", "OFF", { generation: 2, failed: true, cause: "no CPU" }),
@@ -66,7 +66,7 @@ test("neither a failed start nor an edit is a boot", () => {
     ];
 
     assert.deepEqual(pastOf([{ vm: "web", vault: "v", error: null, entries }]).map(e => `${e.kind} ${e.cause}`),
-        ["failed timeout", "failed no CPU", "changed disk vdb attached", "booted "]);
+        ["failed timeout", "failed no CPU", "changed disk vdb attached", "booted booted: VM was off"]);
 });
 
 test("a refusal keeps its effects", () => {

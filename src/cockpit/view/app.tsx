@@ -14,7 +14,7 @@ import { conditionOf } from "../model/node.ts";
 import type { Job } from "../model/report.ts";
 import { _ } from "../model/text.ts";
 import { usePlace } from "../place.ts";
-import { dismiss, type Task, useTasks } from "../tasks.ts";
+import { dismiss, useTasks, variantOf } from "../tasks.ts";
 import { BackupsPage } from "./backups.tsx";
 import { DoctorPage } from "./doctor.tsx";
 import { EventsPage, IncidentBanners } from "./events.tsx";
@@ -46,21 +46,15 @@ const PARTS: Part[] = [
 ];
 
 /** Only a success goes away by itself. */
-function variantOf(task: Task): "success" | "warning" | "danger" {
-    if (task.state !== "done")
-        return "danger";
-    return task.warnings?.length ? "warning" : "success";
-}
-
 function Outcomes() {
     return (
         <AlertGroup isToast isLiveRegion>
             {useTasks().filter(task => task.state !== "running" && !task.watched).map(task =>
                 <Alert key={task.id} variant={variantOf(task)}
-                        title={task.state === "done" ? task.text : task.title}
+                        title={task.state === "done" ? task.text.split("\n")[0] : task.title}
                         actionClose={<AlertActionCloseButton onClose={() => { dismiss(task.id); }} />}
                         {...variantOf(task) === "success" && { timeout: 10_000, onTimeout: () => { dismiss(task.id); } }}>
-                    {task.warnings?.map(warning => <p key={warning}>{warning}</p>)}
+                    {[...task.text.split("\n").slice(1), ...task.warnings ?? []].map(line => <p key={line}>{line}</p>)}
                     {task.error && <Reason error={task.error} />}
                     {task.error && mayForce(task.error) && task.force && <Button variant="danger" size="sm" onClick={task.force}>
                         {_("Continue anyway")}
@@ -73,14 +67,10 @@ function Outcomes() {
 function Content({ part }: { part: Part }) {
     const cluster = useCluster();
     const jobs = useJobs();
+    const error = cluster.error ?? cluster.state?.error ?? null;
 
-    if (cluster.state === null && part.name === "events")
-        return <EventsPage />;
-    if (cluster.state === null)
-        return cluster.error !== null ? <Trouble error={cluster.error} /> : <Loading />;
-    const error = cluster.error ?? cluster.state.error;
-    if (error !== null && cluster.state.nodes.length === 0) /* it has never answered */
-        return part.name === "events" ? <EventsPage /> : <Trouble error={error} />;
+    if (cluster.state === null || (error !== null && cluster.state.nodes.length === 0)) /* it has never answered */
+        return part.name === "events" ? <EventsPage /> : error !== null ? <Trouble error={error} /> : <Loading />;
     const blocked = cluster.state.blocked;
     return (
         <>

@@ -9,12 +9,12 @@ import {
     Thead, Toolbar, ToolbarContent, ToolbarItem, Tr,
 } from "../patternfly.ts";
 import { useAnswer } from "../answers.ts";
-import { useJobs } from "../feed.ts";
+import { useIncidents, useJobs } from "../feed.ts";
 import { chartOf, median } from "../model/chart.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { bytes, duration, moment } from "../model/format.ts";
 import { underWay } from "../model/job.ts";
-import { filterPast, pastOf, pausesOf, titleOf } from "../model/past.ts";
+import { filterPast, pastOf, pausesOf, titleOf, withOutages } from "../model/past.ts";
 import type { PastEvent } from "../model/past.ts";
 import type { HistoryReport, Job } from "../model/report.ts";
 import { _, count, fill } from "../model/text.ts";
@@ -131,7 +131,7 @@ export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
     /* A migration has ended, or a start has failed. */
     const turn = [jobs.length - running.length, ...cluster.vms.filter(vm => vm.down).map(vm => vm.sequence)].join();
     const history = useAnswer<HistoryReport>(["history", "--limit", "100"], turn);
-    const events = filterPast(pastOf(history.value?.vms ?? []), filter);
+    const events = filterPast(withOutages(pastOf(history.value?.vms ?? []), useIncidents(), cluster.vms), filter);
 
     return (
         <>

@@ -20,7 +20,7 @@ import { loadOf } from "../model/node.ts";
 import type { Host, HostsReport, Job, MoveResult, VaultReport, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import type { SendResult } from "../model/leave.ts";
-import { begin, beginSend, useTasks, watch } from "../tasks.ts";
+import { begin, beginSend, expectCancel, moveKey, useTasks, variantOf, watch } from "../tasks.ts";
 import { Leaving, Outside } from "./outside.tsx";
 import { Command, JobProgress, Loading, Meter, Refusal, scrollTo, Status, Trouble } from "./parts.tsx";
 
@@ -191,20 +191,29 @@ function Moving({ vm, node, outside, jobs, task, follow, close }: {
     const state = useTasks().find(t => t.id === task);
     const name = nameOf(vm);
     const force = state?.error?.canForce ? state.force : undefined;
+    /* The migration's reports end before the command does. */
+    const [last, setLast] = useState(job);
+    const key = moveKey(commandName(vm));
+    const cancelled = jobs.some(j => j.uuid === vm.uuid && j.phase === "cancelled");
 
+    if (job !== undefined && job !== last)
+        setLast(job);
+    useEffect(() => { if (cancelled) expectCancel(key); }, [cancelled, key]);
     useEffect(() => watch(task), [task]);
     return (
         <Modal isOpen variant="medium" onClose={close} aria-labelledby="moving-title">
             <ModalHeader title={fill(_("$0 moves to $1"), name, node)} labelId="moving-title"
                 description={_("It continues if you close this dialog or the browser.")} />
             <ModalBody>
-                {state?.state === "running" && job !== undefined && <JobProgress job={job} />}
-                {state?.state === "running" && job === undefined &&
+                {state?.state === "running" && last !== undefined && <JobProgress job={last} over={job === undefined} />}
+                {state?.state === "running" && last === undefined &&
                     <p role="status"><Spinner size="md" aria-hidden /> {state.text !== ""
                         ? state.text
                         : _("Preparing the migration")}</p>}
-                {state?.state === "done" && <Alert isInline component="h2" variant="success" title={state.text} />}
-                <Refusal title={fill(_("$0 was not moved"), name)} error={state?.error ?? null} />
+                {state?.state === "done" && <Alert isInline component="h2" variant={variantOf(state)} title={state.text}>
+                    {state.warnings?.map(warning => <p key={warning}>{warning}</p>)}
+                </Alert>}
+                {state && <Refusal title={fill(_("$0 was not moved"), name)} error={state.error} variant={variantOf(state)} />}
             </ModalBody>
             <ModalFooter>
                 <Button variant={state?.state === "running" ? "secondary" : "primary"} onClick={close}>
@@ -246,7 +255,7 @@ export function MoveDialog({ vm, jobs, close }: { vm: Vm; jobs: Job[]; close: ()
                 fill(_("Move $0 to $1"), name, uri),
                 (result: SendResult) => ranOn(result.vm, result.host, result.pause_ms)));
         else if (node !== null)
-            setTask(begin<MoveResult>(`move ${commandName(vm)}`, fill(_("Move $0 to $1"), name, node),
+            setTask(begin<MoveResult>(moveKey(commandName(vm)), fill(_("Move $0 to $1"), name, node),
                 ["move", "--yes", "--", commandName(vm), node], told));
     };
     return (

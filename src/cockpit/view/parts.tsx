@@ -3,19 +3,20 @@
 /*
  * Small things that several pages show.
  */
-import { useId } from "react";
+import { Fragment, useId } from "react";
 import type { ReactNode } from "react";
 import {
     Alert, Button, ClipboardCopy, EmptyState, EmptyStateActions, EmptyStateBody, EmptyStateFooter, Label, List,
     ListItem, Progress, Spinner,
 } from "../patternfly.ts";
+import type { Preview } from "../answers.ts";
 import { withoutOptions } from "../model/answer.ts";
 import type { CommandError } from "../model/answer.ts";
 import { canCancel, phaseName, progressText } from "../model/job.ts";
 import type { Effect, Failure, Job } from "../model/report.ts";
 import type { Judgement } from "../model/vm.ts";
 import { _, fill } from "../model/text.ts";
-import { begin, useTasks } from "../tasks.ts";
+import { begin, expectCancel, moveKey, useTasks } from "../tasks.ts";
 
 /** As "ref" of what was asked for, and may be below the edge of its window. */
 export function scrollTo(element: HTMLElement | null): void {
@@ -79,28 +80,33 @@ export function Command({ children }: { children: string }) {
 function CancelMove({ job }: { job: Job }) {
     const key = `cancel ${job.uuid} ${String(job.image_id)}`;
     const asked = useTasks().some(task => task.key === key && task.state !== "failed");
+    const cancel = (): void => {
+        expectCancel(moveKey(job.resource ?? job.vm));
+        begin<{ node: string }>(key, fill(_("Cancel the move of $0"), job.vm), ["cancel", "--timeout", "60", "--", job.vm],
+            ({ node }) => fill(_("$0 stays on $1"), job.vm, node));
+    };
 
     return (
         <Button variant="secondary" size="sm" isDisabled={!canCancel(job) || asked} isLoading={asked}
-                aria-label={fill(_("Cancel the move of $0"), job.vm)}
-                onClick={() => begin<{ node: string }>(key, fill(_("Cancel the move of $0"), job.vm),
-                    ["cancel", "--timeout", "60", "--", job.vm],
-                    ({ node }) => fill(_("$0 stays on $1"), job.vm, node))}>
+                aria-label={fill(_("Cancel the move of $0"), job.vm)} onClick={cancel}>
             {_("Cancel")}
         </Button>
     );
 }
 
-export function JobProgress({ job }: { job: Job }) {
+/** @over: @job is the last that was heard of it. */
+export function JobProgress({ job, over = false }: { job: Job; over?: boolean }) {
     const title = fill(_("$0: $1 → $2"), job.vm, job.from, job.to);
     const id = useId();
 
     return (
         <div className="qm-job" data-vm={job.vm}>
             <Progress id={id} value={job.percent} title={title} size="sm" helperText={
-                <span role="status">{[phaseName(job.phase), progressText(job)].filter(Boolean).join(": ")}</span>
+                <span role="status">{over
+                    ? _("Waiting for Pacemaker")
+                    : [phaseName(job.phase), progressText(job)].filter(Boolean).join(": ")}</span>
             } aria-describedby={`${id}-description`} />
-            <CancelMove job={job} />
+            {!over && <CancelMove job={job} />}
         </div>
     );
 }
@@ -119,6 +125,22 @@ export function Meter({ label, used, note }: { label: string; used: number; note
 }
 
 /** What went wrong with a command that a dialog has run. */
-export function Refusal({ title, error }: { title: string; error: CommandError | null }): ReactNode {
-    return error && <Alert isInline component="h2" variant="danger" title={title}><Reason error={error} /></Alert>;
+export function Refusal({ title, error, variant = "danger" }: {
+    title: string; error: CommandError | null; variant?: "success" | "info" | "warning" | "danger";
+}): ReactNode {
+    return error && <Alert isInline component="h2" variant={variant} title={title}><Reason error={error} /></Alert>;
+}
+
+/** What commands would do, in their own words. */
+export function Previews({ previews, busy }: { previews: Preview[]; busy: boolean }): ReactNode {
+    return (
+        <div className="qm-content" role="status" aria-busy={busy}>
+            {previews.map(({ text, warnings, error }, i) => <Fragment key={i}>
+                {text !== null && <p>{text}</p>}
+                {warnings.map(warning => <Alert key={warning} isInline component="h2" variant="warning" title={warning} />)}
+                <Refusal title={_("The dry run has failed")} error={error} />
+            </Fragment>)}
+            {busy && <Spinner size="md" aria-label={_("Loading")} />}
+        </div>
+    );
 }

@@ -5,12 +5,13 @@
  */
 import { useState } from "react";
 import { Button, Checkbox, Modal, ModalBody, ModalFooter, ModalHeader } from "../patternfly.ts";
-import { useAnswer } from "../answers.ts";
+import { useAnswer, usePreviews } from "../answers.ts";
 import { commandName, nameOf } from "../model/cluster.ts";
 import { duration } from "../model/format.ts";
-import type { StartResult, Vm } from "../model/report.ts";
+import type { Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import { begin } from "../tasks.ts";
+import { Previews } from "./parts.tsx";
 import { PauseWarning } from "./protect.tsx";
 
 export type Power = "start" | "stop" | "reboot" | "shutdown" | "poweroff" | "unprotect" | "remove";
@@ -18,41 +19,29 @@ export type Power = "start" | "stop" | "reboot" | "shutdown" | "poweroff" | "unp
 interface Words {
     title: string;
     button: string;
-    text: string;
+    /** only for a command that has no preview in words */
+    text?: string;
+}
+
+interface Result {
+    text?: string;
+    node?: string | null;
+    disks?: string[];
+    pause_ms?: number;
 }
 
 function wordsOf(power: Power, name: string): Words {
     switch (power) {
     case "start":
-        return {
-            title: fill(_("Start $0?"), name),
-            button: _("Start"),
-            text: _("Pacemaker starts it on the node that suits it best. It resumes from its saved state, if it has one."),
-        };
+        return { title: fill(_("Start $0?"), name), button: _("Start") };
     case "stop":
-        return {
-            title: fill(_("Stop $0?"), name),
-            button: _("Stop"),
-            text: _("By default, its memory is saved if all its disks are files; otherwise the guest is shut down. It stays stopped until it is started again."),
-        };
+        return { title: fill(_("Stop $0?"), name), button: _("Stop") };
     case "reboot":
-        return {
-            title: fill(_("Reboot $0?"), name),
-            button: _("Reboot"),
-            text: _("The guest is shut down and booted again on the same node."),
-        };
+        return { title: fill(_("Reboot $0?"), name), button: _("Reboot") };
     case "shutdown":
-        return {
-            title: fill(_("Shut down $0?"), name),
-            button: _("Shut down"),
-            text: _("The guest is asked to shut down, and stays off until it is started again."),
-        };
+        return { title: fill(_("Shut down $0?"), name), button: _("Shut down") };
     case "poweroff":
-        return {
-            title: fill(_("Power off $0?"), name),
-            button: _("Power off"),
-            text: _("Like pulling the plug: the guest loses what it has not written to its disks."),
-        };
+        return { title: fill(_("Power off $0?"), name), button: _("Power off") };
     case "unprotect":
         return {
             title: fill(_("Unprotect $0?"), name),
@@ -68,7 +57,7 @@ function wordsOf(power: Power, name: string): Words {
     }
 }
 
-function resultOf(power: Power, name: string, result: StartResult & { disks?: string[]; pause_ms?: number }): string {
+function resultOf(power: Power, name: string, result: Result): string {
     if (power === "remove")
         return fill(_("$0 is removed. Its disks stay: $1"), name, (result.disks ?? []).join(", "));
     if (power === "unprotect" && result.pause_ms)
@@ -76,9 +65,7 @@ function resultOf(power: Power, name: string, result: StartResult & { disks?: st
             name, result.node ?? "", duration(result.pause_ms * 1000));
     if (power === "unprotect")
         return fill(_("$0 is a libvirt VM on $1"), name, result.node ?? "");
-    if (result.node !== null)
-        return fill(_("$0 runs on $1"), name, result.node);
-    return result.state === "SAVED" ? fill(_("$0 is saved"), name) : fill(_("$0 is off"), name);
+    return result.text ?? "";
 }
 
 function UnprotectPause({ vm }: { vm: Vm }) {
@@ -90,10 +77,12 @@ export function PowerDialog({ vms, power, close }: { vms: Vm[]; power: Power; cl
     const [restart, setRestart] = useState(false);
     const words = wordsOf(power, vms.map(nameOf).join(", "));
     const options = power === "remove" ? ["--yes"] : restart ? ["--restart"] : [];
+    const commandOf = (vm: Vm): string[] => [power, ...options, "--", commandName(vm)];
+    const previews = usePreviews(words.text === undefined ? vms.map(commandOf) : []);
     const confirm = () => {
         for (const vm of vms)
-            begin<StartResult>(`power ${commandName(vm)}`, `${words.button}: ${nameOf(vm)}`,
-                [power, ...options, "--", commandName(vm)], result => resultOf(power, nameOf(vm), result));
+            begin<Result>(`power ${commandName(vm)}`, `${words.button}: ${nameOf(vm)}`,
+                commandOf(vm), result => resultOf(power, nameOf(vm), result));
         close();
     };
 
@@ -101,7 +90,7 @@ export function PowerDialog({ vms, power, close }: { vms: Vm[]; power: Power; cl
         <Modal isOpen variant="small" onClose={close} aria-labelledby="power-title" aria-describedby="power-text">
             <ModalHeader title={words.title} labelId="power-title" />
             <ModalBody id="power-text" className="qm-content">
-                <p>{words.text}</p>
+                {words.text === undefined ? <Previews {...previews} /> : <p>{words.text}</p>}
                 {power === "unprotect" && !restart && vms.map(vm => <UnprotectPause key={commandName(vm)} vm={vm} />)}
                 {power === "unprotect" && <Checkbox id="power-restart" isChecked={restart}
                     label={_("Restart the guest instead of keeping its memory")}

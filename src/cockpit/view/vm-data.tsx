@@ -8,13 +8,13 @@ import {
     Button, Checkbox, FormGroup, FormSelect, FormSelectOption, Modal, ModalHeader, Table, Tbody, Td, TextInput, Th,
     Thead, Tr,
 } from "../patternfly.ts";
-import { useAnswer } from "../answers.ts";
+import { useAnswer, usePreviews } from "../answers.ts";
 import { commandName, nameOf } from "../model/cluster.ts";
 import { moment } from "../model/format.ts";
-import type { BackupPoint, Snapshot, Vm } from "../model/report.ts";
+import type { BackupPoint, Said, Snapshot, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import { begin } from "../tasks.ts";
-import { Loading, Refusal } from "./parts.tsx";
+import { Loading, Previews, Refusal } from "./parts.tsx";
 import { Fields } from "./vm-settings.tsx";
 
 export type DataTask = "snapshots" | "backup" | "restore" | "clone";
@@ -39,9 +39,10 @@ export function TextField({ id, label, value, set }: {
     );
 }
 
-function start(vm: Vm, action: string, command: string[], names: string[], result: string): void {
-    begin(`data ${commandName(vm)}`, `${action}: ${nameOf(vm)}`, [...command, "--", commandName(vm), ...names],
-        () => result);
+/** @result: for a command that does not word its own. */
+function start(vm: Vm, action: string, command: string[], names: string[], result?: string): void {
+    begin<Said>(`data ${commandName(vm)}`, `${action}: ${nameOf(vm)}`, [...command, "--", commandName(vm), ...names],
+        said => result ?? said.text);
 }
 
 function SnapshotTable({ snapshots, choose }: { snapshots: Snapshot[]; choose: (choice: Choice) => void }) {
@@ -67,14 +68,16 @@ function SnapshotTable({ snapshots, choose }: { snapshots: Snapshot[]; choose: (
     );
 }
 
+/* A revert waits for its preview, which holds the VM's lock. */
 function ConfirmSnapshot({ vm, close, action, name }: Props & Choice) {
-    const [button, question, result] = action === "revert"
-        ? [_("Revert"), _("Revert to $0? Everything that the guest has written since is lost."), _("Reverted to $0")]
-        : [_("Delete"), _("Delete $0? The VM keeps its current data."), _("Snapshot $0 is deleted")];
+    const reverts = action === "revert";
+    const button = reverts ? _("Revert") : _("Delete");
+    const previews = usePreviews(reverts ? [["snapshot", action, "--", commandName(vm), name]] : []);
+
     return (
         <Fields action={button} close={close}
-                submit={() => { start(vm, button, ["snapshot", action], [name], fill(result, name)); }}>
-            <p>{fill(question, name)}</p>
+                submit={previews.busy ? null : () => { start(vm, button, ["snapshot", action], [name]); }}>
+            {reverts ? <Previews {...previews} /> : <p>{fill(_("Delete $0? The VM keeps its current data."), name)}</p>}
         </Fields>
     );
 }
@@ -86,7 +89,7 @@ function Snapshots({ vm, close }: Props) {
     const [brief, setBrief] = useState(false);
     const submit = () => {
         start(vm, _("Take a snapshot"), ["snapshot", "create", ...brief ? ["--no-memory"] : []],
-            [name.trim()].filter(Boolean), _("The snapshot is taken"));
+            [name.trim()].filter(Boolean));
     };
     if (choice !== null)
         return <ConfirmSnapshot vm={vm} close={close} {...choice} />;
