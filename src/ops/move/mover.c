@@ -382,12 +382,14 @@ fail_unmoved(const qm_mover *v, const char *node, GError **error)
 }
 
 /* Pacemaker is idle, although the migration has not reported its end.  It may
- * still wait for Pacemaker, or have died. */
+ * still wait for Pacemaker, or have died.  If the VM is on its destination, the
+ * last reports just have not been read yet. */
 static void
 check_abandoned(qm_mover *v, const qm_migration *m, const qm_arrival *at)
 {
     bool waits = v->cancelled == NULL && m != NULL && m->has_source &&
-                 m->source.phase <= QM_PHASE_WAIT;
+                 m->source.phase <= QM_PHASE_WAIT &&
+                 g_strcmp0(at->node, v->job.target_name) != 0;
 
     if ((!waits && !is_silent(m)) || !qm__passed(v->check_at))
         return;
