@@ -44,12 +44,22 @@ run_ask_network(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
     g_autoptr(virNetwork) network = virNetworkLookupByName(conn, args->in);
     g_autofree char *xml =
         network != NULL ? virNetworkGetXMLDesc(network, 0) : NULL;
-    g_autofree char *mode = qm__xml_query(xml, "/network/forward/@mode");
 
-    if (g_strcmp0(mode, "hostdev") == 0)
-        args->out = g_strdup_printf(
-            "network %s: a pool of SR-IOV devices of the host", args->in);
+    if (xml != NULL) /* <forward/> means NAT */
+        args->out = qm__xml_query(xml, "/network/forward/@mode")
+                        ?: g_strdup(strstr(xml, "<forward") ? "nat" : "none");
     return true;
+}
+
+/* The forward mode of libvirt's network @name; NULL: unknown. */
+static char *
+forward_mode(qm_vm *vm, const char *name, int64_t deadline)
+{
+    static const qm__vm_op op = {"reading a network", run_ask_network, 0};
+    char *mode = NULL;
+
+    (void) qm__vm_query(vm, &op, name, deadline, &mode, NULL, NULL);
+    return mode;
 }
 
 char *
@@ -84,16 +94,52 @@ qm__vm_why_paused(qm_vm *vm, const qm_domxml *dom, int64_t deadline,
 bool
 qm__ask_bound(const char *uri, qm_domxml *dom, int64_t deadline)
 {
-    static const qm__vm_op network = {"reading a network", run_ask_network, 0};
     g_autoptr(qm_vm) vm = NULL;
     char *why = NULL;
 
     if (dom->bound != NULL || !qm__vm_open(uri, dom->uuid, deadline, &vm, NULL))
         return false;
-    for (char **n = dom->networks; n != NULL && *n != NULL && why == NULL; n++)
-        (void) qm__vm_query(vm, &network, *n, deadline, &why, NULL, NULL);
+    for (char **n = dom->networks; n != NULL && *n != NULL && why == NULL;
+         n++) {
+        g_autofree char *mode = forward_mode(vm, *n, deadline);
+
+        if (g_strcmp0(mode, "hostdev") == 0)
+            why = g_strdup_printf(
+                "network %s: a pool of SR-IOV devices of the host", *n);
+    }
     if (why == NULL)
         why = qm__vm_blocker(vm, deadline);
     dom->bound = why;
     return why != NULL;
+}
+
+char *
+qm__local_network_text(const char *uri, const qm_domxml *dom, int64_t deadline)
+{
+    static const char *const local[][2] = {{"nat", "NAT"},
+                                           {"route", "routed"},
+                                           {"open", "routed"},
+                                           {"none", "isolated"}};
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_autoptr(qm_vm) vm = NULL;
+
+    if (dom->networks == NULL ||
+        !qm__vm_open(uri, dom->uuid, deadline, &vm, NULL))
+        return NULL;
+    for (char **n = dom->networks; *n != NULL; n++) {
+        g_autofree char *mode = forward_mode(vm, *n, deadline);
+
+        for (size_t i = 0; i < G_N_ELEMENTS(local); i++)
+            if (g_strcmp0(mode, local[i][0]) == 0)
+                g_string_append_printf(
+                    text, "%snetwork %s is local to each host (%s)",
+                    text->len > 0 ? ", " : "", *n, local[i][1]);
+    }
+    return text->len == 0
+               ? NULL
+               : g_strconcat(text->str,
+                             ": on another node the guest loses its "
+                             "connections, and its former host cannot reach "
+                             "it; use a bridge that all nodes share",
+                             NULL);
 }

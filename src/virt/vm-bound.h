@@ -14,6 +14,11 @@
  * networks, and from its QEMU if it runs there.  What cannot be asked counts as
  * no obstacle; libvirt refuses the migration then.  True: it was set. */
 bool qm__ask_bound(const char *uri, qm_domxml *dom, int64_t deadline);
+/* A warning of @dom's libvirt networks that end at their host, as the libvirt
+ * at
+ * @uri has them; NULL: none, or unknown.  The caller frees. */
+char *
+qm__local_network_text(const char *uri, const qm_domxml *dom, int64_t deadline);
 /* The first migration blocker of its running domain; NULL: none, or unknown.
  * The caller frees. */
 char *qm__vm_blocker(qm_vm *vm, int64_t deadline);

@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "boot-watch.h"
 #include "virt/virt-migrate.h"
+#include "virt/vm-bound.h"
 #include "domain/hardware.h"
 #include "image/room.h"
 #include "move-plan.h"
@@ -148,6 +149,14 @@ check_transport(const qm_op_context *ctx, qm_move_plan *p)
                   has, needs);
 }
 
+/* A libvirt that hangs here must not hold up a move. */
+static char *
+local_network(const qm_move_survey *l)
+{
+    return qm__local_network_text(l->target->hypervisor, l->dom,
+                                  qm__deadline_in(2 * QM_S));
+}
+
 static void
 check_all(const qm_op_context *ctx, qm_move_plan *p)
 {
@@ -156,6 +165,7 @@ check_all(const qm_op_context *ctx, qm_move_plan *p)
     const char *why = qm__move_survey_obstacle(l, p->target, &doubt);
     bool runs = l->record.state == QM_STATE_RUNNING;
     bool told = qm__told_get(l->told, p->target, QM_TOLD_FACTS, NULL) != NULL;
+    g_autofree char *network = local_network(l);
     g_autoptr(GError) stalled = NULL;
 
     add_check(p, "resource", l->target->resource != NULL, "%s",
@@ -174,6 +184,8 @@ check_all(const qm_op_context *ctx, qm_move_plan *p)
     if (l->target->resource != NULL &&
         !qm__require_file_server(ctx, l->target->resource, &stalled))
         add_check(p, "storage", false, "%s", stalled->message);
+    if (network != NULL)
+        add_check(p, "network", true, "%s", network);
     for (char **address = l->displays; *address != NULL; address++) {
         g_autofree char *text = qm__display_text(*address);
 
@@ -250,6 +262,7 @@ qm__move_plan_require(const qm_op_context *ctx, const char *vm,
 {
     g_auto(qm_move_plan) p = {.target = node, .checks = new_checks()};
     g_autoptr(GError) unreadable = NULL;
+    g_autofree char *network = NULL;
 
     /* It may be mounted only on a node that has no quickmigd. */
     if (!qm__move_survey_read(ctx, vm, false, &p.survey, &unreadable))
@@ -259,6 +272,9 @@ qm__move_plan_require(const qm_op_context *ctx, const char *vm,
                           "%s cannot be moved now: it is %s; see "
                           "quickmig jobs",
                           vm, qm_state_name(p.survey.record.state));
+    network = local_network(&p.survey);
+    if (network != NULL)
+        qm__op_warn(ctx, "%s: %s", vm, network);
     qm__move_survey_set_mode(&p.survey, mode);
     check_transport(ctx, &p);
     return refuse_if_failed(&p, vm, error);

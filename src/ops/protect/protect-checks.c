@@ -123,12 +123,16 @@ read_cluster(protection *p, const char *name, GError **error)
            qm__protect_check_vd(p->ctx, p->before, p->self.name, error);
 }
 
-/* Warns of displays that listen on an address of this host. */
+/* Warns of networks and display addresses that only this host has. */
 static void
-warn_about_displays(const protection *p)
+warn_about_host(const protection *p)
 {
+    g_autofree char *network = qm__local_network_text(p->ctx->connect, p->dom,
+                                                      qm__op_deadline(p->ctx));
     g_auto(GStrv) bound = NULL;
 
+    if (network != NULL)
+        qm__op_warn(p->ctx, "%s: %s", p->dom->name, network);
     if (!qm__fit_bound(p->xml, &bound, NULL))
         return;
     for (char **address = bound; *address != NULL; address++) {
@@ -164,7 +168,7 @@ inspect(protection *p, const char *name, GError **error)
         !qm__definition_check(p->ctx, p->request->preflight & QM_PREFLIGHT_SKIP,
                               &p->xml, error))
         return false;
-    warn_about_displays(p);
+    warn_about_host(p);
     return qm__vm_open(p->ctx->connect, p->dom->uuid, deadline, &p->vm,
                        error) &&
            qm__vm_defined(p->vm, deadline, &p->defined, error);

@@ -123,6 +123,14 @@ DEFINE(int, virConnectGetVersion, (virConnectPtr c, unsigned long *ret),
 DEFINE(int, virConnectListAllNetworks,
        (virConnectPtr c, virNetworkPtr **ret, unsigned flags),
        (*ret = NULL, sim_as_int(ON_HOST(c))))
+/* A network is its XML. */
+DEFINE(virNetworkPtr, virNetworkLookupByName,
+       (virConnectPtr c, const char *name),
+       (virNetworkPtr) sim_as_text(ON_HOST(c, name)))
+DEFINE(char *, virNetworkGetXMLDesc, (virNetworkPtr n, unsigned flags),
+       strdup((char *) n))
+DEFINE(int, virNetworkIsActive, (virNetworkPtr n), 1)
+DEFINE(int, virNetworkFree, (virNetworkPtr n), (free(n), 0))
 DEFINE(int, virNodeGetInfo, (virConnectPtr c, virNodeInfoPtr ret),
        (*ret = (virNodeInfo){.memory = 64 << 20, .cpus = 4},
         sim_as_int(ON_HOST(c))))

@@ -96,6 +96,10 @@ class Libvirt:
                 if wanted & (LIST_ACTIVE if uuid in self.active else INACTIVE)
                 for field in self.handle(uuid)]
 
+    def virNetworkLookupByName(self, call, name):
+        mode = "nat" if name == "default" else "bridge"
+        return [f"<network><forward mode='{mode}'/></network>"]
+
     def virSecretLookupByUUID(self, call):
         raise CallError(ERR_NO_SECRET, "Secret not found")
 
