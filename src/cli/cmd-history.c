@@ -12,6 +12,7 @@
 typedef struct {
     const qm_vm_history *of;
     const qm_history_item *item;
+    const qm_history *arrival; /* if @item commits a direct migration */
 } event;
 
 static gint
@@ -23,6 +24,17 @@ by_time(gconstpointer a, gconstpointer b)
            (x->item->entry.time_us < y->item->entry.time_us);
 }
 
+/* The record calls the three steps of a direct migration SAVING, OFF and
+ * RUNNING, although the guest ran throughout. */
+static bool
+is_direct_migration(const qm_history_item *first)
+{
+    return first[0].entry.to == QM_STATE_SAVING &&
+           qm__switchover_is_entry(&first[1].entry) &&
+           qm__switchover_is_entry(&first[2].entry) &&
+           first[2].entry.to == QM_STATE_RUNNING && !first[2].failed;
+}
+
 /* The last @limit (0: all) of all of them, oldest first. */
 static GArray *
 events(const GPtrArray *pasts, guint limit)
@@ -31,8 +43,12 @@ events(const GPtrArray *pasts, guint limit)
 
     QM_EACH_IN (const qm_vm_history, p, pasts)
         for (guint k = 0; p->entries != NULL && k < p->entries->len; k++) {
-            event e = {p, &g_array_index(p->entries, qm_history_item, k)};
+            event e = {p, &g_array_index(p->entries, qm_history_item, k), NULL};
 
+            if (k + 2 < p->entries->len && is_direct_migration(e.item)) {
+                e = (event){p, e.item + 1, &e.item[2].entry};
+                k += 2;
+            }
             g_array_append_val(list, e);
         }
     if (pasts->len > 1)
@@ -51,9 +67,14 @@ print_event(cli_table *t, const event *e, bool with_vm)
     g_autofree char *bytes = h->bytes > 0 ? qm__bytes(h->bytes) : g_strdup("-");
     g_autofree char *speed = qm__speed(h->bytes, h->duration_us);
     g_autofree char *took = qm__duration(h->duration_us);
-    g_autofree char *pause = qm__duration(h->pause_us);
-    g_autofree char *step = g_strdup_printf("%s -> %s", qm_state_name(h->from),
-                                            qm_state_name(h->to));
+    g_autofree char *pause = qm__duration(
+        e->arrival != NULL && e->arrival->pause_us > 0 ? e->arrival->pause_us
+                                                       : h->pause_us);
+    g_autofree char *step =
+        e->arrival != NULL
+            ? g_strdup_printf("live migration %s to %s", node, e->arrival->node)
+            : g_strdup_printf("%s -> %s", qm_state_name(h->from),
+                              qm_state_name(h->to));
 
     if (with_vm)
         cli_table_row(t, time, e->of->info.name, node, step, bytes, took, speed,

@@ -27,6 +27,8 @@ policy_text(const qm_policy *p, cli_table *t)
     cli_table_row(t, "Home node", p->home != NULL ? p->home : "-", NULL);
     add_list(t, "Apart from", p->apart);
     add_list(t, "Starts after", p->after);
+    for (char **c = p->constraints; c != NULL && *c != NULL; c++)
+        cli_table_row(t, "Constraint", *c, NULL);
 }
 
 static void
@@ -116,6 +118,7 @@ print(const cli_options *o, const qm_details *d, const qm_hardware *h,
         if (d != NULL) {
             details_json(d, h, out->json);
             cli_json_string(out->json, "stalled", stall);
+            cli_json_list(out->json, "constraints", policy->constraints);
         }
         policy_json(policy, out->json);
         return;

@@ -32,7 +32,7 @@ limited_move() { # CAUSE
     vm_remember web
     takes_at_least $((FILL / 4)) on n1 quickmig move web "$(other_node)"
     vm_same_boot web
-    entry=$(on n1 quickmig history web | grep 'SAVING *->' | tail -1)
+    entry=$(on n1 quickmig history web | grep -E 'SAVING *->|live migration n' | tail -1)
     echo "$entry"
     [[ $entry == *"$1"*"bandwidth limited"* ]] || die "not '$1', limited"
 }

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/strv.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/edit/draft.h"
@@ -45,6 +46,49 @@ orders(const qm_cib_constraint *c, const char *then)
            g_str_has_prefix(c->id, QM_ORDER_PREFIX) && qm__same(c->then, then);
 }
 
+/* "colocation ID: web with ip (INFINITY)"; NULL: it does not concern @r. */
+static char *
+describe(const qm_cib_constraint *c, const qm_cib_rsc *r)
+{
+    bool order = c->type == QM_ORDER;
+    const char *a = order ? c->first : c->rsc,
+               *b = order ? c->then : c->with_rsc;
+    bool concerned = qm__rsc_within(r, a) || qm__rsc_within(r, b);
+    g_autoptr(GString) sets = g_string_new(NULL);
+
+    QM_EACH (ref, c->refs) {
+        concerned |= qm__rsc_within(r, ref->id);
+        g_string_append_printf(sets, "%s%s", ref->id, ref->next ? ", " : "");
+    }
+    if (!concerned || (!order && c->type != QM_COLOCATION))
+        return NULL;
+    if (c->refs == NULL)
+        g_string_printf(sets, "%s %s %s", a, order ? "then" : "with", b);
+    return g_strdup_printf("%s %s: %s (%s)", order ? "order" : "colocation",
+                           c->id, sets->str, c->kind ?: c->score ?: order ? "Mandatory" : "0");
+}
+
+/* quickmig's own are either settings or a part of every VM. */
+static GStrv
+other_constraints(const qm_cib *cib, const qm_cib_rsc *r)
+{
+    GStrv list = NULL;
+
+    if (r->group != NULL) {
+        g_autofree char *text = g_strconcat("group ", r->group, NULL);
+
+        qm__strv_append(&list, text);
+    }
+    QM_EACH (c, cib->constraints) {
+        g_autofree char *text = describe(c, r);
+
+        if (text != NULL && partner(c, r->id) == NULL && !orders(c, r->id) &&
+            !g_str_has_prefix(c->id, "quickmigd-"))
+            qm__strv_append(&list, text);
+    }
+    return list;
+}
+
 static void
 read_policy(const qm_cib *cib, const char *resource, qm_policy *ret)
 {
@@ -63,6 +107,7 @@ read_policy(const qm_cib *cib, const char *resource, qm_policy *ret)
         if (orders(c, resource))
             g_strv_builder_add(after, c->first);
     }
+    ret->constraints = r != NULL ? other_constraints(cib, r) : NULL;
     ret->after = g_strv_builder_end(after);
     ret->apart = g_strv_builder_end(apart);
 }
@@ -319,4 +364,5 @@ qm__policy_clear(qm_policy *policy)
     g_free(policy->home);
     g_strfreev(policy->apart);
     g_strfreev(policy->after);
+    g_strfreev(policy->constraints);
 }

@@ -11,9 +11,11 @@
 
 typedef struct {
     int priority;
-    char *home;  /* NULL: none */
-    GStrv apart; /* resources */
-    GStrv after; /* likewise */
+    char *home;        /* NULL: none */
+    GStrv apart;       /* resources */
+    GStrv after;       /* likewise */
+    GStrv constraints; /* its other colocations and orders, and its group, in
+                          words */
 } qm_policy;
 
 /* NULL leaves a setting as it is; empty removes it. */
