@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include "cli.h"
 #include "effects.h"
+#include "ops/diagnose/failover-status.h"
 #include "ops/plan/hosts.h"
 #include "ops/lookup/pool.h"
 
@@ -27,41 +28,21 @@ size(int64_t mib)
                                       : qm__bytes((uint64_t) mib * MIB);
 }
 
-static char *
-describe(const qm_node_failure_plan *f)
-{
-    g_autoptr(GString) text = g_string_new(NULL);
-
-    for (guint i = 0; i < f->without_room->len; i++)
-        g_string_append_printf(text, "%s%s", i > 0 ? ", " : "no capacity for ",
-                               (const char *) f->without_room->pdata[i]);
-    QM_EACH_IN (const qm_effect, e, f->stopped) {
-        if (e->capacity)
-            continue;
-        g_string_append_printf(text, "%s%s is down", text->len > 0 ? "; " : "",
-                               e->resource);
-        if (e->cause != NULL)
-            g_string_append_printf(text, " (%s)", e->cause);
-    }
-    return text->len > 0 ? g_string_free(g_steal_pointer(&text), FALSE)
-                         : g_strdup("all fit");
-}
-
 static void
-print_text(const qm_capacity_result *r, GString *out)
+print_text(const qm_snapshot *r, GString *out)
 {
     const qm_capacity *c = r->capacity;
     g_autoptr(cli_table) t =
         cli_table_new("NODE|STATE|>CPUS|>USED|>MEMORY|>USED|IF IT FAILS");
 
-    QM_EACH_ITEM (const qm_node_failure_plan, f, r->nodes) {
+    QM_EACH_ITEM (const qm_node_failure_plan, f, r->failures) {
         const qm_capacity_node *n = f->node;
         g_autofree char *cpu = number(n->cpu), *cpus = number(n->cpu_used);
         g_autofree char *memory = size(n->memory), *used = size(n->memory_used);
-        g_autofree char *text = describe(f);
+        g_autofree char *text = qm__failure_plan_text(f);
 
         cli_table_row(t, n->name, n->usable ? "usable" : "not usable", cpu,
-                      cpus, memory, used, text, NULL);
+                      cpus, memory, used, text ?: "all fit", NULL);
     }
     cli_table_print(t, out);
     g_string_append_printf(
@@ -88,34 +69,14 @@ print_node(const qm_node_failure_plan *f, JsonBuilder *b)
 }
 
 static void
-print_json(const qm_capacity_result *r, const GPtrArray *pools, JsonBuilder *b)
+print_json(const qm_snapshot *r, const GPtrArray *pools, JsonBuilder *b)
 {
     cli_json_string(b, "placement_strategy", r->capacity->strategy);
     cli_json_array(b, "nodes");
-    QM_EACH_ITEM (const qm_node_failure_plan, f, r->nodes)
+    QM_EACH_ITEM (const qm_node_failure_plan, f, r->failures)
         print_node(f, b);
     json_builder_end_array(b);
     cli_pools_json(b, pools);
-}
-
-static bool
-check_node(const qm_node_failure_plan *f, GError **error)
-{
-    const char *vm =
-        f->without_room->len > 0 ? f->without_room->pdata[0] : NULL;
-
-    for (guint i = 0; vm == NULL && i < f->stopped->len; i++) {
-        const qm_effect *e = f->stopped->pdata[i];
-
-        vm = e->vm ? e->resource : NULL;
-    }
-    if (vm != NULL)
-        g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS,
-                    f->without_room->len > 0
-                        ? "if %s fails, there is no capacity for %s"
-                        : "if %s fails, %s will be down",
-                    f->node->name, vm);
-    return vm == NULL;
 }
 
 static bool
@@ -131,8 +92,8 @@ check_pool(const qm_pool_report *pool, GError **error)
 bool
 cli_capacity(const cli_options *o, cli_output *out, GError **error)
 {
-    g_auto(qm_capacity_result) r = {0};
-    g_autoptr(GPtrArray) pools = NULL;
+    g_auto(qm_snapshot) r = {0};
+    g_autoptr(GPtrArray) pools = NULL, findings = NULL;
 
     if (!qm__op_capacity(&o->op, &r, error) ||
         !qm__op_pool_list(&o->op, &pools, error))
@@ -145,9 +106,12 @@ cli_capacity(const cli_options *o, cli_output *out, GError **error)
         g_string_append_c(out->text, '\n');
         cli_pools_text(pools, out->text);
     }
-    QM_EACH_ITEM (const qm_node_failure_plan, f, r.nodes)
-        if (!check_node(f, error))
-            return false;
+    findings = qm__capacity_findings(&r);
+    QM_EACH_IN (const qm_blocker, b, findings) {
+        g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS, "%s. Fix: %s",
+                    b->text, b->fix);
+        return false;
+    }
     for (guint i = 0; i < pools->len; i++)
         if (!check_pool(pools->pdata[i], error))
             return false;

@@ -19,6 +19,18 @@ detail(const qm_rehearsal *r)
                : g_strdup("");
 }
 
+/* What its rehearsals do not show. */
+static void
+print_obstacles(const qm_failover_status *f, GString *out)
+{
+    if (f->state == QM_FAILOVER_EXCLUDED && f->fix != NULL)
+        g_string_append_printf(out, "  fix: %s\n", f->fix);
+    QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
+        if (n->state == QM_FAILOVER_EXCLUDED && n->defect && f->cause == NULL)
+            g_string_append_printf(out, "  not to %s: %s\n  fix: %s\n", n->node,
+                                   n->reason, n->fix);
+}
+
 static void
 print_text(const GPtrArray *vms, GString *out)
 {
@@ -29,7 +41,9 @@ print_text(const GPtrArray *vms, GString *out)
 
         g_string_append_printf(out, "%s (%s%s): %s\n", vm->resource,
                                vm->owner != NULL ? "on " : "stopped",
-                               vm->owner != NULL ? vm->owner : "", vm->summary);
+                               vm->owner != NULL ? vm->owner : "",
+                               vm->failover != NULL ? vm->failover->text
+                                                    : "its resource is gone");
         QM_EACH_IN (const qm_verified_node, n, vm->nodes) {
             g_autofree char *text = detail(n->result);
 
@@ -38,6 +52,8 @@ print_text(const GPtrArray *vms, GString *out)
                           NULL);
         }
         cli_table_print(t, out);
+        if (vm->failover != NULL)
+            print_obstacles(vm->failover, out);
     }
 }
 
@@ -66,7 +82,12 @@ print_json(const GPtrArray *vms, bool ok, JsonBuilder *b)
         json_builder_begin_object(b);
         cli_json_string(b, "resource", vm->resource);
         cli_json_string(b, "owner", vm->owner);
-        cli_json_list(b, "can_fail_over_to", vm->ready);
+        cli_json_array(b, "can_fail_over_to");
+        if (vm->failover != NULL && vm->failover->state == QM_FAILOVER_READY)
+            QM_EACH_ITEM (const qm_failover_node, n, vm->failover->nodes)
+                if (n->state == QM_FAILOVER_READY)
+                    json_builder_add_string_value(b, n->node);
+        json_builder_end_array(b);
         cli_json_array(b, "nodes");
         for (guint k = 0; k < vm->nodes->len; k++)
             print_node(b, vm->nodes->pdata[k]);

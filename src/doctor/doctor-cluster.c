@@ -408,43 +408,11 @@ cli_check_ordering(cli_examination *x)
 
 /* --- room ---------------------------------------------------------------- */
 
-static char *
-list_users(const GPtrArray *users)
-{
-    GString *text = g_string_new(NULL);
-
-    for (guint i = 0; i < users->len; i++) {
-        const qm_capacity_user *u = users->pdata[i];
-
-        g_string_append_printf(text, "%s%s (%" G_GINT64_FORMAT " MiB)",
-                               i > 0 ? ", " : "", u->id, u->memory);
-    }
-    return g_string_free(text, FALSE);
-}
-
 void
 cli_check_capacity(cli_examination *x)
 {
-    const cli_patient *p = x->patient;
-    g_autoptr(qm_capacity) c = qm__capacity_read(p->cib, p->monitor);
-    int dead = qm__capacity_fullest(c);
-    g_autoptr(GPtrArray) stranded = NULL;
-    g_autofree char *list = NULL;
-    const qm_capacity_node *node;
-
-    if (dead < 0)
-        return;
-    stranded = qm__capacity_without(c, dead);
-    if (stranded->len == 0)
-        return;
-    node = c->nodes->pdata[dead];
-    list = list_users(stranded);
-    cli_find(
-        x, CLI_WARNING, node->name,
-        g_strdup_printf("if it fails, %u of its VMs fit on no other node: %s",
-                        stranded->len, list),
-        g_strdup("quickmig capacity   # then: add memory or a node, or "
-                 "make VMs smaller"));
+    QM_EACH_IN (const qm_blocker, b, x->patient->shortages)
+        cli_find(x, CLI_WARNING, b->node, g_strdup(b->text), g_strdup(b->fix));
 }
 
 void

@@ -72,6 +72,12 @@ read_statuses(const qm_op_context *ctx, cli_patient *p)
     qm_snapshot snapshot = {.cib = p->cib, .monitor = p->monitor};
 
     qm__snapshot_add_reports(ctx, &snapshot);
+    if (snapshot.failures != NULL) {
+        if (p->looks->len > 0) /* the check "failover" reports its error */
+            (void) qm__snapshot_simulate(ctx, &snapshot, true,
+                                         &p->simulation_error);
+        p->shortages = qm__capacity_findings(&snapshot);
+    }
     p->statuses = qm__vm_statuses_read(ctx, &snapshot, p->looks);
     snapshot.cib = NULL;
     snapshot.monitor = NULL;
@@ -311,7 +317,6 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
     }
     if (p->looks != NULL) {
         read_statuses(ctx, p);
-        cli_patient_simulate(ctx, p);
         if (p->cib != NULL) /* the above reports a broken scheduler */
             (void) qm__simulate_loops(p->cib, &p->loop, NULL);
         look_at_luns(ctx, p);
@@ -348,6 +353,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_pointer(&p->looks, g_ptr_array_unref);
     g_clear_error(&p->looks_error);
     g_clear_error(&p->simulation_error);
+    g_clear_pointer(&p->shortages, g_ptr_array_unref);
     g_clear_pointer(&p->statuses, g_array_unref);
     g_clear_pointer(&p->attached, g_ptr_array_unref);
     g_clear_pointer(&p->volumes, g_ptr_array_unref);

@@ -7,7 +7,6 @@
 #include <string.h>
 #include "doctor.h"
 #include "virt/monitor-scripts.h"
-#include "ops/plan/hosts.h"
 #include "ops/diagnose/vm-problems.h"
 #include "rating/uplinks.h"
 
@@ -57,42 +56,6 @@ may_fail_over(const qm_failover_status *f)
 {
     return f != NULL && (f->state == QM_FAILOVER_READY ||
                          f->state == QM_FAILOVER_UNVERIFIED);
-}
-
-static void
-apply_simulation(cli_patient *p, const qm_node_failure_plan *plan)
-{
-    for (guint i = 0; plan->stopped != NULL && i < count_vms(p); i++) {
-        qm_failover_status *f = status_at(p, i)->failover;
-        const qm_effect *e = qm__effects_last(plan->stopped, resource_at(p, i));
-        g_autofree char *cause = NULL, *fix = NULL;
-
-        if (e == NULL || !may_fail_over(f) ||
-            strcmp(f->owner, plan->node->name) != 0)
-            continue;
-        cause = g_strdup_printf(
-            "if %s fails, Pacemaker starts it nowhere (%s)", f->owner,
-            e->cause != NULL ? e->cause : "no reason given");
-        fix = g_strconcat("quickmig hosts ", resource_at(p, i), NULL);
-        qm__failover_status_exclude(f, cause, fix);
-    }
-}
-
-/* Only the scheduler knows whether dependencies can follow, and whether all VMs
- * of a node fit at once. */
-void
-cli_patient_simulate(const qm_op_context *ctx, cli_patient *p)
-{
-    g_auto(qm_capacity_result) result = {0};
-    bool any = false;
-
-    for (guint i = 0; i < count_vms(p); i++)
-        any |= may_fail_over(status_at(p, i)->failover);
-    if (!any || !qm__op_capacity(ctx, &result, &p->simulation_error))
-        return;
-    for (guint i = 0; i < result.nodes->len; i++)
-        apply_simulation(p,
-                         &g_array_index(result.nodes, qm_node_failure_plan, i));
 }
 
 static void

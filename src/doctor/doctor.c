@@ -40,7 +40,7 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_CLUSTER, .run = cli_check_leftovers},
     {"ordering", "no VM waits for quickmigd, or for itself", CLI_NEEDS_CLUSTER,
      .run = cli_check_ordering},
-    {"capacity", "the VMs fit if the fullest node fails", CLI_NEEDS_CLUSTER,
+    {"capacity", "the VMs fit if any one node fails", CLI_NEEDS_CLUSTER,
      .run = cli_check_capacity},
     {"utilization", "node capacity and VM utilization are configured",
      CLI_NEEDS_CLUSTER, .run = cli_check_utilization},

@@ -122,6 +122,7 @@ typedef struct {
     GError *looks_error;
     GArray *statuses;         /* qm_vm_status of each of them; may be NULL */
     GError *simulation_error; /* node failures could not be simulated */
+    GPtrArray *shortages;     /* of qm__capacity_findings(); may be NULL */
     char *loop;               /* among the order constraints; NULL: none */
     GPtrArray *luns;          /* cli_lun */
     GPtrArray *attached;      /* cli_attached_lun; NULL: not looked for */
@@ -156,8 +157,6 @@ void cli_patient_secrets(const qm_op_context *ctx, cli_patient *p);
 void cli_patient_direct(const qm_op_context *ctx, cli_patient *p);
 /* doctor-migration.c: likewise */
 void cli_patient_migration(const qm_op_context *ctx, cli_patient *p);
-/* doctor-readiness.c: likewise; corrects @statuses */
-void cli_patient_simulate(const qm_op_context *ctx, cli_patient *p);
 /* doctor-attached.c: likewise */
 void cli_patient_attached(cli_patient *p);
 /* doctor-lvm.c: likewise */

@@ -3,12 +3,12 @@
 /*
  * Capacity is Pacemaker's "utilization": cpu in vCPUs, memory in MiB.
  *
- * What happens after a node's death is told with the rule that Pacemaker's
- * own placement follows in effect: what runs elsewhere stays where it is, and
- * each of the dead node's resources goes where most is left.  The largest is
- * placed first.
+ * Only the scheduler says what Pacemaker does with it.  By default it ignores
+ * capacity, and tries one node after the other until the agent accepts the VM's
+ * memory (engine/boot/admission.c); that is what is estimated here.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <string.h>
 #include "capacity.h"
 
@@ -153,86 +153,72 @@ qm__capacity_is_counted(const qm_capacity *c)
     return c->strategy != NULL && strcmp(c->strategy, "default") != 0;
 }
 
-int
-qm__capacity_fullest(const qm_capacity *c)
-{
-    int fullest = -1;
-    int64_t most = 0;
-
-    for (guint i = 0; i < c->nodes->len; i++) {
-        const qm_capacity_node *node = c->nodes->pdata[i];
-
-        if (node->usable && node->memory_used > most) {
-            most = node->memory_used;
-            fullest = (int) i;
-        }
-    }
-    return fullest;
-}
-
 static gint
 largest_first(gconstpointer a, gconstpointer b)
 {
     const qm_capacity_user *const *x = a, *const *y = b;
 
-    if ((*x)->memory != (*y)->memory)
-        return (*x)->memory < (*y)->memory ? 1 : -1;
-    return (*x)->cpu < (*y)->cpu ? 1 : (*x)->cpu > (*y)->cpu ? -1 : 0;
+    return ((*x)->memory < (*y)->memory) - ((*x)->memory > (*y)->memory);
 }
 
 /* What is left, or may be taken without counting. */
 static int64_t
-left(int64_t capacity, int64_t used)
+left(const qm_capacity_node *n)
 {
-    return capacity == QM_CAPACITY_UNKNOWN ? G_MAXINT64 : capacity - used;
+    return n->memory == QM_CAPACITY_UNKNOWN ? G_MAXINT64
+                                            : n->memory - n->memory_used;
 }
 
-/* The node where @user fits and most memory is left; NULL: none.  @cpus: they
- * count, too. */
+/* The usable node with the most memory left; NULL: none. */
 static qm_capacity_node *
-choose(GArray *nodes, int dead, const qm_capacity_user *user, bool cpus)
+emptiest(GArray *nodes, int dead)
 {
     qm_capacity_node *best = NULL;
 
     for (guint i = 0; i < nodes->len; i++) {
         qm_capacity_node *n = &g_array_index(nodes, qm_capacity_node, i);
 
-        if ((int) i == dead || !n->usable ||
-            left(n->memory, n->memory_used) < user->memory ||
-            (cpus && left(n->cpu, n->cpu_used) < user->cpu))
-            continue;
-        if (best == NULL || left(n->memory, n->memory_used) >
-                                left(best->memory, best->memory_used))
+        if ((int) i != dead && n->usable &&
+            (best == NULL || left(n) > left(best)))
             best = n;
     }
     return best;
 }
 
 GPtrArray *
-qm__capacity_without(const qm_capacity *c, int dead)
+qm__capacity_without(const qm_capacity *c, int dead, char **ret_fix)
 {
     g_autoptr(GPtrArray) moving = g_ptr_array_new();
     g_autoptr(GArray) nodes =
         g_array_new(FALSE, FALSE, sizeof(qm_capacity_node));
     GPtrArray *stranded = g_ptr_array_new();
-    bool cpus = qm__capacity_is_counted(c);
+    qm_capacity_node *n;
+    int64_t missing = 0;
 
     for (guint i = 0; i < c->nodes->len; i++)
         g_array_append_vals(nodes, c->nodes->pdata[i], 1); /* to count in */
     QM_EACH_IN (qm_capacity_user, user, c->users)
-        if (user->node == dead && (user->cpu > 0 || user->memory > 0))
+        if (user->node == dead && user->memory > 0 &&
+            !qm__capacity_is_counted(c))
             g_ptr_array_add(moving, user);
     g_ptr_array_sort(moving, largest_first);
     QM_EACH_IN (qm_capacity_user, user, moving) {
-        qm_capacity_node *n = choose(nodes, dead, user, cpus);
-
-        if (n == NULL) {
-            g_ptr_array_add(stranded, user);
-            continue;
+        n = emptiest(nodes, dead);
+        if (n != NULL && left(n) >= user->memory) {
+            n->memory_used += user->memory;
+        } else {
+            g_ptr_array_add(stranded, user->id);
+            missing += user->memory;
         }
-        n->memory_used += user->memory;
-        n->cpu_used += user->cpu;
     }
+    n = missing > 0 ? emptiest(nodes, dead) : NULL;
+    *ret_fix = n == NULL
+                   ? NULL
+                   : g_strdup_printf(
+                         "crm_attribute --node %s --utilization --name memory "
+                         "--update %" PRIi64
+                         "   # may overcommit it; or add memory or a node",
+                         n->name, n->memory_used + missing);
     return stranded;
 }
 

@@ -44,12 +44,11 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_capacity, qm__capacity_free)
 /* Does Pacemaker refuse a node that lacks room?  Only then processors can be
  * too few: guests share them, and compute more slowly. */
 bool qm__capacity_is_counted(const qm_capacity *c);
-/* The usable node with the most memory in use; -1: none has any. */
-int qm__capacity_fullest(const qm_capacity *c);
-/* What runs on node @dead and would find no room on the others, the largest
- * placed first: GPtrArray of qm_capacity_user, belonging to @c.  A node whose
- * capacity is not known has room for everything. */
-GPtrArray *qm__capacity_without(const qm_capacity *c, int dead);
+/* Unless it does: the IDs, belonging to @c, of what runs on node @dead and
+ * would find no memory on the others.  A node of unknown capacity has enough.
+ * @ret_fix: a command, or NULL; the caller frees. */
+GPtrArray *qm__capacity_without(const qm_capacity *c, int dead, char **ret_fix);
+#define QM_NO_MEMORY "not enough capacity (memory) on the other nodes"
 
 /* What a host with this much offers to guests: vCPUs and MiB. */
 void qm__capacity_of_host(unsigned cpus, uint64_t memory, int64_t *ret_cpu,

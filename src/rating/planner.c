@@ -422,7 +422,7 @@ is_service(const qm_simulation *s, const qm_primitive *r)
 
 bool
 qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
-                 GError **error)
+                 qm_simulation **ret_after, GError **error)
 {
     g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
     GPtrArray *down;
@@ -440,6 +440,8 @@ qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
     }
     qm__effects_explain(down, p->related);
     *ret_effects = down;
+    if (ret_after != NULL)
+        *ret_after = g_steal_pointer(&s);
     return true;
 }
 

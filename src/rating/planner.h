@@ -80,9 +80,11 @@ bool qm__plan_power(const qm_planner *p, const char *vm, bool start, bool stop,
 
 /* --- failures --- */
 
-/* The resources that would be down after @node has failed. */
-bool qm__plan_failure(const qm_planner *p, const char *node,
-                      GPtrArray **ret_effects, GError **error);
+/* The resources that would be down after @node has failed, and the cluster
+ * then.  @ret_after may be NULL. */
+bool
+qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
+                 qm_simulation **ret_after, GError **error);
 /* Where @vm would start after its node has failed, or if it is stopped and then
  * started.  @node: the only one to allow; NULL: any.  Exactly one result is not
  * NULL. */

@@ -100,7 +100,7 @@ plan(qm_planner *p, char **args, JsonBuilder *b, GError **error)
     if (strcmp(args[0], "obvious") == 0)
         return obvious(p, &query, b);
     if (strcmp(args[0], "failure") == 0)
-        ok = qm__plan_failure(p, args[1], &effects, error);
+        ok = qm__plan_failure(p, args[1], &effects, NULL, error);
     else if (strcmp(args[0], "failover") == 0)
         ok = qm__plan_failover(p, args[1], args[2], &node, &why, error);
     else if (strcmp(args[0], "move") != 0)

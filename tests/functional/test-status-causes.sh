@@ -169,12 +169,13 @@ ATTRIBUTES=(standby=on)
 is_down standby "no node may run it: n1, n2, n3: in standby" "quickmig undrain"
 ATTRIBUTES=(quickmig-eligible-web=no "quickmig-reason-web=no bridge br5")
 CONSTRAINTS=$(rule eligible quickmig-eligible-web eq no) \
-    is_down ineligible "n1, n2, n3: no bridge br5"
+    is_down ineligible "n1, n2, n3: no bridge br5" "network_map=n1:br5="
 
 # --- a running VM ---
 
 ATTRIBUTES=()
 WEB_ON=n1
+MEMORY=1000
 
 rehearsed() { # STATE HOURS_AGO
     echo "quickmig-rehearsals={\"interval\":86400,\"vms\":{\"web\":{\"state\":\"$1\",\
@@ -206,13 +207,13 @@ n2=$PASSED n3=$PASSED CONSTRAINTS=$(ban n2 && ban n3) \
 n2=$PASSED n3=$PASSED OPTIONS=stonith-enabled=false \
     fails_over excluded "fencing is disabled" fine # it has its own check
 n2=standby=on n3=standby=on fails_over excluded "n2, n3: in standby" error
-n2=$PASSED n3=$PASSED OPTIONS=placement-strategy=balanced \
+n2=$PASSED n3=$PASSED MEMORY=10 OPTIONS=placement-strategy=balanced \
     fails_over excluded "not enough capacity" error
-# Only doctor's simulation sees that its dependency cannot follow.
+n2=$PASSED n3=$PASSED MEMORY=10 fails_over excluded "not enough capacity" error
+# Only the scheduler sees that its dependency cannot follow.
 n2=$PASSED n3=$PASSED DB_ON=n1 CONSTRAINTS="$({ ban n2 && ban n3; } | sed s/web/db/)
     <rsc_colocation id='c' rsc='web' with-rsc='db' score='INFINITY'/>" \
-    fails_over ready "can fail over" error
-says "if n1 fails, Pacemaker starts it nowhere"
+    fails_over excluded "if n1 fails, it starts nowhere" error
 
 # Overdue counts from its start or its last rehearsal, whichever is later.
 n2=$(rehearsed passed 100) fails_over unverified "not verified" info

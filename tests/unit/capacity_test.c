@@ -34,6 +34,7 @@ world(const row *nodes, unsigned n_nodes, const row *users, unsigned n_users)
     for (unsigned i = 0; i < n_nodes; i++) {
         qm_capacity_node *n = g_new0(qm_capacity_node, 1);
 
+        n->name = (char *) "n";
         n->memory = nodes[i].memory;
         n->cpu = nodes[i].cpu;
         n->usable = nodes[i].node == 0;
@@ -55,21 +56,18 @@ world(const row *nodes, unsigned n_nodes, const row *users, unsigned n_users)
 
 static void
 check(const row *nodes, unsigned n_nodes, const row *users, unsigned n_users,
-      int fullest, unsigned stranded)
+      unsigned stranded)
 {
     g_autoptr(qm_capacity) c = world(nodes, n_nodes, users, n_users);
-    g_autoptr(GPtrArray) list = NULL;
+    g_autofree char *fix = NULL;
+    g_autoptr(GPtrArray) list = qm__capacity_without(c, 0, &fix);
 
-    assert_int_equal(qm__capacity_fullest(c), fullest);
-    if (fullest < 0)
-        return;
-    list = qm__capacity_without(c, fullest);
     assert_int_equal(list->len, stranded);
+    assert_int_equal(fix != NULL, stranded > 0 && n_nodes > 1);
 }
 
-#define CHECK(nodes, users, fullest, stranded)                                 \
-    check(nodes, G_N_ELEMENTS(nodes), users, G_N_ELEMENTS(users), fullest,     \
-          stranded)
+#define CHECK(nodes, users, stranded)                                          \
+    check(nodes, G_N_ELEMENTS(nodes), users, G_N_ELEMENTS(users), stranded)
 
 static void
 who_finds_no_room(void **state)
@@ -84,16 +82,15 @@ who_finds_no_room(void **state)
     /* Smallest first would block the large one's place. */
     static const row order[] = {{2, 0, 0}, {6, 0, 0}, {2, 0, 1}, {6, 0, 2}};
 
-    CHECK(three, fits, 0, 0);
-    CHECK(three, tight, 0, 1);
-    CHECK(three, cpus, 0, 0); /* they share processors … */
-    CHECK(three, order, 0, 0);
-    CHECK(one_away, fits, 0, 1);
-    CHECK(unknown, (const row[]){}, -1, 0);
-    CHECK(lonely, ((const row[]){{1, 1, 0}}), 0, 1);
-    CHECK(unknown, ((const row[]){{7, 1, 0}, {7, 1, 0}}), 0, 0);
-    strategy = "utilization"; /* … unless Pacemaker counts them */
-    CHECK(three, cpus, 0, 1);
+    CHECK(three, fits, 0);
+    CHECK(three, tight, 1);
+    CHECK(three, cpus, 0); /* they share CPUs */
+    CHECK(three, order, 0);
+    CHECK(one_away, fits, 1);
+    CHECK(lonely, ((const row[]){{1, 1, 0}}), 1);
+    CHECK(unknown, ((const row[]){{7, 1, 0}, {7, 1, 0}}), 0);
+    strategy = "utilization"; /* then the scheduler is asked instead */
+    CHECK(three, tight, 0);
     strategy = "default";
 }
 

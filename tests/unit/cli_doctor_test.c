@@ -77,6 +77,10 @@ admit(cli_patient *p, const char *cib_text, const char *monitor_text)
     memset(p, 0, sizeof *p);
     assert_true(qm__cib_parse(cib_text, &p->cib, NULL));
     assert_true(qm__status_parse(monitor_text, &p->monitor, NULL));
+    g_auto(qm_snapshot) s = {.cib = qm__cib_ref(p->cib), .monitor = p->monitor};
+    qm__snapshot_add_capacity(&s);
+    p->shortages = qm__capacity_findings(&s);
+    s.monitor = NULL;
     p->self = g_strdup("n1");
     p->token_ms = 1000;
     p->consensus_ms = 1200;

@@ -62,8 +62,7 @@ free_vm(gpointer p)
     g_free(vm->resource);
     g_free(vm->owner);
     g_ptr_array_unref(vm->nodes);
-    g_strfreev(vm->ready);
-    g_free(vm->summary);
+    qm__failover_status_free(vm->failover);
     g_free(vm);
 }
 
@@ -292,28 +291,16 @@ await_results(verification *v, GError **error)
     return true;
 }
 
-/* A rehearsal does not show whether Pacemaker would use its node. */
-static void
-summarize(const verification *v, qm_verified_vm *vm)
-{
-    const qm_status_rsc *r = qm__status_primitive(v->now.monitor, vm->resource);
-    g_autoptr(qm_failover_status) f =
-        r != NULL ? qm__failover_status_of(&v->now, r) : NULL;
-    g_autoptr(GStrvBuilder) ready = g_strv_builder_new();
-
-    if (f != NULL && f->state == QM_FAILOVER_READY)
-        QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
-            if (n->state == QM_FAILOVER_READY)
-                g_strv_builder_add(ready, n->node);
-    vm->ready = g_strv_builder_end(ready);
-    vm->summary = g_strdup(f != NULL ? f->text : "its resource is gone");
-}
-
-/* With --node, a VM that runs there has nothing to prove. */
+/* With --node, a VM that runs there has nothing to prove.  A rehearsal does not
+ * show whether Pacemaker would use its node. */
 static void
 conclude(verification *v, qm_verified_vm *vm, bool one_node)
 {
-    vm->ok = true;
+    const qm_status_rsc *r = qm__status_primitive(v->now.monitor, vm->resource);
+
+    vm->failover = r != NULL ? qm__failover_status_of(&v->now, r) : NULL;
+    vm->ok = one_node || r == NULL || vm->failover->cause == NULL ||
+             vm->failover->general;
     QM_EACH_ITEM (task, t, v->tasks) {
         qm_verified_node *n;
 
@@ -325,7 +312,6 @@ conclude(verification *v, qm_verified_vm *vm, bool one_node)
         g_ptr_array_add(vm->nodes, n);
     }
     vm->ok &= one_node || vm->nodes->len > 0;
-    summarize(v, vm);
 }
 
 bool
@@ -344,6 +330,8 @@ qm__op_verify(const qm_op_context *ctx, const qm_verify_request *request,
               read_cluster(&v, error) && plan(&v, request->node, error) &&
               await_results(&v, error);
 
+    if (ok) /* doctor reports its failure */
+        (void) qm__snapshot_simulate(ctx, &v.now, false, NULL);
     for (guint i = 0; ok && i < v.vms->len; i++)
         conclude(&v, v.vms->pdata[i], request->node != NULL);
     if (ok)

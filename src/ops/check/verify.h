@@ -6,8 +6,7 @@
 /*
  * Has the nodes rehearse the failover of VMs now.
  */
-#include "ops/op.h"
-#include "rating/readiness.h"
+#include "ops/diagnose/failover-status.h"
 
 typedef struct {
     const char *const *vms; /* empty: all */
@@ -21,11 +20,10 @@ typedef struct {
 
 typedef struct {
     char *resource;
-    char *owner;      /* the node that runs it; NULL: none */
-    GPtrArray *nodes; /* qm_verified_node, without the owner */
-    GStrv ready;      /* all nodes that it can fail over to */
-    char *summary;    /* the same, as text */
-    bool ok;          /* all rehearsals passed */
+    char *owner;                  /* the node that runs it; NULL: none */
+    GPtrArray *nodes;             /* qm_verified_node, without the owner */
+    qm_failover_status *failover; /* NULL: its resource is gone */
+    bool ok; /* all rehearsals passed, and it has a place on another node */
 } qm_verified_vm;
 
 typedef struct {

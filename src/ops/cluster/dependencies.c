@@ -27,7 +27,8 @@ static void
 depend(reader *s, qm_relation how, const char *other,
        const qm_cib_constraint *c, const char *role)
 {
-    qm_dependency d = {how, g_strdup(other), NULL, qm__names_promoted(role)};
+    qm_dependency d = {how, g_strdup(other), NULL, qm__names_promoted(role),
+                       c != NULL ? c->id : NULL};
 
     if (other == NULL)
         return;

@@ -13,8 +13,9 @@ typedef enum { QM_AFTER, QM_WITH, QM_APART } qm_relation;
 typedef struct {
     qm_relation how;
     char *other;
-    char *source;  /* "constraint ID", "group ID" */
-    bool promoted; /* @other must be */
+    char *source;           /* "constraint ID", "group ID" */
+    bool promoted;          /* @other must be */
+    const char *constraint; /* its ID, belonging to the CIB; NULL: a group */
 } qm_dependency;
 
 /* GArray of qm_dependency, those of @primitive's group included. */

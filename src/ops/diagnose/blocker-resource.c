@@ -11,15 +11,15 @@
 #include "ops/cluster/dependencies.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/model/published.h"
+#include "pacemaker/simulate/effect-cause.h"
 
 typedef struct {
     const qm_cib *cib;
     const qm_status *monitor;
     const qm_cib_rsc *primitive;
     const char *id;
-    const char *group;      /* NULL: none */
-    GArray *dependencies;   /* qm_dependency */
-    GHashTable *capacities; /* "ATTRIBUTE NODE" to what is free; may be NULL */
+    const char *group;    /* NULL: none */
+    GArray *dependencies; /* qm_dependency */
     bool failover; /* it runs, and what it is colocated with moves along */
 } subject;
 
@@ -63,6 +63,30 @@ is_active(const subject *s, const qm_status_rsc *status, bool promoted,
     return status->group ? all : any;
 }
 
+/* What starts @other.  It may itself wait for something. */
+static char *
+start_fix(const subject *s, const qm_status_rsc *other)
+{
+    const qm_cib_rsc *r = g_hash_table_lookup(s->cib->resources, other->id);
+
+    if (r != NULL && qm__cib_is_stopped(s->cib, r))
+        return g_strdup_printf("crm_resource --resource %s --meta "
+                               "--set-parameter target-role "
+                               "--parameter-value Started",
+                               other->id);
+    QM_EACH (f, s->monitor->facts) {
+        const qm_cib_rsc *failed = f->kind == QM_STATUS_THRESHOLD
+                                       ? qm__cib_primitive(s->cib, f->resource)
+                                       : NULL;
+
+        if (failed != NULL && qm__rsc_within(failed, other->id))
+            return g_strdup_printf("crm_resource --cleanup --resource %s   # "
+                                   "after fixing its failure: see crm_mon -1rf",
+                                   other->id);
+    }
+    return g_strdup_printf("crm_resource --why --resource %s", other->id);
+}
+
 static qm_blocker *
 missing_dependency(const subject *s)
 {
@@ -76,7 +100,7 @@ missing_dependency(const subject *s)
                 g_strdup_printf("it depends on %s (%s), which is not %s",
                                 d->other, d->source,
                                 d->promoted ? "promoted" : "running"),
-                g_strdup_printf("crm_resource --why --resource %s", d->other));
+                start_fix(s, other));
     }
     return NULL;
 }
@@ -141,9 +165,19 @@ ineligible(const subject *s, const qm_cib_rule *rule, const char *node)
 
     QM_EACH (e, rule->expressions)
         if (reason != NULL && qm__same(e->attribute, verdict))
-            return qm__blocker_new(QM_BLOCKER_INELIGIBLE, g_strdup(reason),
-                                   g_strdup_printf("quickmig hosts %s", s->id));
+            return qm__blocker_new(
+                QM_BLOCKER_INELIGIBLE, g_strdup(reason),
+                qm__host_fix(reason, node, s->id)
+                    ?: g_strdup_printf("quickmig hosts %s", s->id));
     return NULL;
+}
+
+static char *
+deletion(const char *element, const char *id)
+{
+    return g_strdup_printf("cibadmin --delete --xml-text '<%s id=\"%s\"/>'   # "
+                           "if it is no longer wanted",
+                           element, id);
 }
 
 /* crm_mon names a ban by its constraint or by its rule. */
@@ -166,9 +200,7 @@ explain_ban(const subject *s, const char *ban, const char *node)
         g_str_has_prefix(id, "cli-ban-")
             ? g_strdup_printf("crm_resource --clear --resource %s",
                               s->group != NULL ? s->group : s->id)
-            : g_strdup_printf("cibadmin --delete --xml-text '<rsc_location "
-                              "id=\"%s\"/>'   # if it is no longer wanted",
-                              id));
+            : deletion("rsc_location", id));
 }
 
 static qm_blocker *
@@ -208,14 +240,6 @@ failed_before(const subject *s, const char *node)
     return NULL;
 }
 
-static qm_blocker *
-constraint_blocker(const subject *s, char *text)
-{
-    return qm__blocker_new(
-        QM_BLOCKER_CONSTRAINT, text,
-        g_strdup_printf("crm_resource --constraints --resource %s", s->id));
-}
-
 /* Rules and patterns might enable any node. */
 static qm_blocker *
 not_enabled(const subject *s, const char *node)
@@ -226,8 +250,14 @@ not_enabled(const subject *s, const char *node)
         if ((c->rsc == NULL || names_it(s, c->rsc)) &&
             (qm__same(c->node, node) || c->rules != NULL))
             return NULL;
-    return constraint_blocker(s, g_strdup("symmetric-cluster is false, and no "
-                                          "location constraint allows it"));
+    return qm__blocker_new(
+        QM_BLOCKER_CONSTRAINT,
+        g_strdup("symmetric-cluster is false, and no location constraint "
+                 "allows it"),
+        g_strdup_printf("cibadmin --create --scope constraints --xml-text "
+                        "'<rsc_location id=\"%s-on-%s\" rsc=\"%s\" "
+                        "node=\"%s\" score=\"0\"/>'",
+                        s->id, node, s->group ?: s->id, node));
 }
 
 static qm_blocker *
@@ -241,75 +271,37 @@ colocation(const subject *s, const char *node)
 
         if (other != NULL && is_active(s, other, d->promoted, NULL) &&
             is_active(s, other, d->promoted, node) == (d->how == QM_APART))
-            return constraint_blocker(
-                s, g_strdup_printf("%s %s %s", d->source,
-                                   d->how == QM_APART ? "keeps it apart from"
-                                                      : "keeps it with",
-                                   d->other));
+            return qm__blocker_new(
+                QM_BLOCKER_CONSTRAINT,
+                g_strdup_printf("%s %s %s", d->source,
+                                d->how == QM_APART ? "keeps it apart from"
+                                                   : "keeps it with",
+                                d->other),
+                d->how == QM_APART
+                    ? deletion("rsc_colocation", d->constraint)
+                    : g_strdup_printf(
+                          "crm_resource --constraints --resource %s", s->id));
     }
     return NULL;
-}
-
-static int64_t
-number(const char *text)
-{
-    int64_t value = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
-
-    return CLAMP(value, 0, G_MAXINT32);
-}
-
-/* Of utilization attribute @name.  A node that does not define it has none. */
-static int64_t
-count_free(const subject *s, const char *node, const char *name)
-{
-    const qm_cib_node *n = qm__cib_node(s->cib, node);
-    int64_t left = n != NULL ? number(qm__attr(n->utilization, name)) : 0;
-
-    QM_EACH (r, s->monitor->resources) {
-        const qm_cib_rsc *configured = qm__cib_primitive(s->cib, r->id);
-
-        if (configured != NULL && qm__status_runs_on(r, node))
-            left -= number(qm__rsc_utilization(configured, name));
-    }
-    return MAX(left, 0);
-}
-
-static int64_t
-free_capacity(const subject *s, const char *node, const char *name)
-{
-    g_autofree char *key = g_strconcat(name, " ", node, NULL);
-    int64_t *left;
-
-    if (s->capacities == NULL)
-        return count_free(s, node, name);
-    left = g_hash_table_lookup(s->capacities, key);
-    if (left == NULL) {
-        left = g_new(int64_t, 1);
-        *left = count_free(s, node, name);
-        g_hash_table_insert(s->capacities, g_steal_pointer(&key), left);
-    }
-    return *left;
 }
 
 static qm_blocker *
 lacks_capacity(const subject *s, const char *node)
 {
+    g_autoptr(GPtrArray) there = g_ptr_array_new();
+    qm_shortage shortage;
+    qm_blocker *b;
+
     if (!qm__cib_counts_capacity(s->cib))
         return NULL;
-    QM_EACH (a, s->primitive->utilization) {
-        const char *name = a->name;
-        int64_t needed = number(a->value), left = free_capacity(s, node, name);
-
-        if (left < needed)
-            return qm__blocker_new(
-                QM_BLOCKER_CAPACITY,
-                g_strdup_printf("not enough capacity (%s: needs "
-                                "%" G_GINT64_FORMAT ", %" G_GINT64_FORMAT
-                                " free)",
-                                name, needed, left),
-                g_strdup("quickmig capacity"));
-    }
-    return NULL;
+    QM_EACH (r, s->monitor->resources)
+        if (qm__status_runs_on(r, node))
+            g_ptr_array_add(there, (gpointer) r->id);
+    if (!qm__shortage_find(s->cib, s->primitive, node, there, &shortage))
+        return NULL;
+    b = qm__blocker_new(QM_BLOCKER_CAPACITY, shortage.text, shortage.fix);
+    b->undefined = shortage.undefined;
+    return b;
 }
 
 static qm_blocker *
@@ -436,7 +428,7 @@ qm__blocker_of_resource(const qm_cib *cib, const qm_status *monitor,
 
 GPtrArray *
 qm__blockers_of_failover(const qm_cib *cib, const qm_status *monitor,
-                         const char *resource, GHashTable *capacities)
+                         const char *resource)
 {
     GPtrArray *blockers =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__blocker_free);
@@ -445,7 +437,6 @@ qm__blockers_of_failover(const qm_cib *cib, const qm_status *monitor,
     if (!subject_init(&s, cib, monitor, resource))
         return blockers;
     s.failover = true;
-    s.capacities = capacities;
     QM_EACH (n, monitor->hosts) {
         qm_blocker *found = blocker_of_node(&s, n, n->name);
 

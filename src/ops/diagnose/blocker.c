@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Conditions in which Pacemaker starts no resource at all.
+ * Conditions in which Pacemaker starts no resource at all, and fixes for what a
+ * host lacks.
  */
 #include "config.h"
 #include "blocker.h"
@@ -107,6 +108,50 @@ unfenced_node(const qm_status *monitor)
         qm__fencing_fix(node, failed));
     blocker->node = g_strdup(node);
     return blocker;
+}
+
+/* --- hosts --------------------------------------------------------------- */
+
+/* Only names that are safe in a shell. */
+#define NAME "'?(\\w[\\w.-]*)'?"
+#define OR_MAP                                                                 \
+    "; or, if it has another name there: quickmig set \\2 "                    \
+    "network_map=\\1:\\3=NAME"
+
+/* Reasons are stored as text, also by other releases.  In a fix, \1 is the
+ * node, \2 the resource, and \3 what is missing. */
+static const struct {
+    const char *pattern, *fix;
+} host_fixes[] = {
+    {"network " NAME " is not active",
+     "virsh net-start \\3 && virsh net-autostart \\3   # on \\1"},
+    {"network " NAME " is not defined here",
+     "virsh net-define \\3.xml && virsh net-start \\3 && virsh net-autostart "
+     "\\3   # on "
+     "\\1, with the output of virsh net-dumpxml on another node" OR_MAP},
+    {"(?:no bridge|Cannot get interface MTU on) " NAME,
+     "ip link add \\3 up type bridge   # on \\1, then add its uplink and make "
+     "it permanent" OR_MAP},
+    {"storage pool " NAME " is not active",
+     "virsh pool-start \\3 && virsh pool-autostart \\3   # on \\1"},
+};
+
+char *
+qm__host_fix(const char *reason, const char *node, const char *resource)
+{
+    g_autofree char *all = g_strjoin("\n", node, resource, reason, NULL);
+
+    for (size_t i = 0; reason != NULL && i < G_N_ELEMENTS(host_fixes); i++) {
+        g_autofree char *pattern =
+            g_strconcat("^(.*)\n(.*)\n.*?", host_fixes[i].pattern, NULL);
+        g_autoptr(GRegex) regex = g_regex_new(pattern, 0, 0, NULL);
+        g_autoptr(GMatchInfo) match = NULL;
+
+        if (g_regex_match(regex, all, 0, &match))
+            return g_match_info_expand_references(match, host_fixes[i].fix,
+                                                  NULL);
+    }
+    return NULL;
 }
 
 /* --- the cluster --------------------------------------------------------- */

@@ -38,6 +38,7 @@ typedef struct {
     char *fix;      /* a command */
     char *node;     /* that it is about; NULL: not a single one */
     bool each_node; /* it lists a reason for each node without a failed start */
+    bool undefined; /* the node lacks a utilization attribute altogether */
 } qm_blocker;
 
 /* The fix while a recovery is in progress. */
@@ -58,6 +59,10 @@ bool qm__blocker_is_partition(const qm_blocker *blocker);
 qm_blocker *qm__blocker_of_cluster(const qm_cib *cib, const qm_status *monitor);
 /* The command for a node that is lost and not fenced; the caller frees. */
 char *qm__fencing_fix(const char *node, bool failed);
+/* The command that gives @node what it lacks for @resource, by the @reason that
+ * it has published or that libvirt gave; NULL: none is known.  It ends in a
+ * comment.  The caller frees. */
+char *qm__host_fix(const char *reason, const char *node, const char *resource);
 
 /* Why the stopped @resource is not started in a working cluster; NULL: unknown,
  * or only because of the nodes in @failed, where its start has failed. */
@@ -66,10 +71,8 @@ qm__blocker_of_resource(const qm_cib *cib, const qm_status *monitor,
                         const char *resource, const char *const *failed);
 
 /* The nodes on which the running @resource could not be started after a
- * node failure: qm_blocker, each with its node.  @capacities: a cache for one
- * snapshot, from g_hash_table_new_full() with g_free for keys and values. */
-GPtrArray *
-qm__blockers_of_failover(const qm_cib *cib, const qm_status *monitor,
-                         const char *resource, GHashTable *capacities);
+ * node failure: qm_blocker, each with its node. */
+GPtrArray *qm__blockers_of_failover(const qm_cib *cib, const qm_status *monitor,
+                                    const char *resource);
 
 #endif

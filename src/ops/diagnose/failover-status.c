@@ -3,7 +3,6 @@
 #include "config.h"
 #include <string.h>
 #include "base/timeouts.h"
-#include "ops/diagnose/blocker.h"
 #include "failover-status.h"
 #include "pacemaker/quorum.h"
 
@@ -69,9 +68,11 @@ evaluate(const qm_snapshot *s, const char *resource, qm_failover_node *n)
                                  ? r->reason
                                  : "its last rehearsal is outdated");
     }
-    n->fix = g_strdup_printf(
-        "quickmig verify %s%s", resource,
-        n->state == QM_FAILOVER_FAILED ? "   # after fixing the cause" : "");
+    n->fix = qm__host_fix(n->reason, n->node, resource)
+                 ?: g_strdup_printf("quickmig verify %s%s", resource,
+                                    n->state == QM_FAILOVER_FAILED
+                                        ? "   # after fixing the cause"
+                                        : "");
 }
 
 static const qm_blocker *
@@ -83,19 +84,21 @@ blocker_for(const GPtrArray *blockers, const char *node)
     return NULL;
 }
 
+/* @next: where the scheduler starts it, even if something has to make way. */
 static void
 add_nodes(qm_failover_status *status, const qm_snapshot *s,
-          const char *resource)
+          const char *resource, const char *next)
 {
     g_autoptr(GPtrArray) blockers =
-        qm__blockers_of_failover(s->cib, s->monitor, resource, s->capacities);
+        qm__blockers_of_failover(s->cib, s->monitor, resource);
 
     status->general = true;
     for (const char *const *name = qm__told_nodes(s->told); *name != NULL;
          name++) {
         const qm_rehearsal *r =
             qm__readiness_get(s->readiness, *name, resource);
-        const qm_blocker *b = blocker_for(blockers, *name);
+        const qm_blocker *b =
+            qm__same(*name, next) ? NULL : blocker_for(blockers, *name);
         qm_failover_node n = {
             .time = r->time, .conclusive = r->state != QM_REHEARSAL_UNVERIFIED};
 
@@ -111,6 +114,7 @@ add_nodes(qm_failover_status *status, const qm_snapshot *s,
             n.reason = g_strdup(b->text);
             n.fix = g_strdup(b->fix);
         }
+        n.defect = n.state == QM_FAILOVER_FAILED || (b != NULL && b->undefined);
         status->general &= b != NULL && b->kind < QM_BLOCKER_CONSTRAINT;
         g_array_append_val(status->nodes, n);
     }
@@ -192,17 +196,60 @@ loses_quorum(const qm_snapshot *s, const qm_status_node *owner)
            qm__quorum_depends_on(s->quorum_needs, owner->id);
 }
 
-void
-qm__failover_status_exclude(qm_failover_status *status, const char *cause,
-                            const char *fix)
+/* No node can be used, whatever their own states are. */
+static void
+exclude(qm_failover_status *status, const char *cause, const char *fix)
 {
-    g_free(status->text);
-    g_free(status->fix);
     status->state = QM_FAILOVER_EXCLUDED;
     status->text = g_strconcat(CANNOT, cause, NULL);
     status->cause = status->text + strlen(CANNOT);
     status->fix = g_strdup(fix);
-    status->time = 0;
+}
+
+/* The best that is known of why @resource would be down; NULL: it would run.
+ * The caller frees the fix. */
+static const char *
+cause_of_outage(const qm_node_failure_plan *f, const char *resource,
+                char **ret_fix)
+{
+    const qm_effect *e =
+        f->stopped != NULL ? qm__effects_last(f->stopped, resource) : NULL;
+
+    if (e == NULL && !qm__ids_contain(f->without_room, resource))
+        return NULL;
+    *ret_fix = g_strdup(e != NULL ? e->fix : f->memory_fix)
+                   ?: g_strconcat("quickmig hosts ", resource, NULL);
+    return e == NULL ? QM_NO_MEMORY : e->cause ?: "no reason given";
+}
+
+static const qm_node_failure_plan *
+plan_of(const qm_snapshot *s, const char *node)
+{
+    QM_EACH_ITEM (const qm_node_failure_plan, f, s->failures)
+        if (qm__same(f->node->name, node))
+            return f;
+    return NULL;
+}
+
+/* Some node would do for it alone.  That leaves what it depends on, and the
+ * node's other VMs. */
+static void
+summarize_candidates(qm_failover_status *status, const qm_node_failure_plan *f,
+                     const char *resource)
+{
+    g_autofree char *fix = NULL, *text = NULL;
+    const char *cause = f != NULL ? cause_of_outage(f, resource, &fix) : NULL;
+
+    if (cause != NULL) {
+        text = g_strdup_printf("if %s fails, it starts nowhere: %s",
+                               status->owner, cause);
+        exclude(status, text, fix);
+    } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0) {
+        summarize_ready(status);
+    } else {
+        status->text = g_strdup("failover is not verified");
+        status->fix = g_strconcat("quickmig verify ", resource, NULL);
+    }
 }
 
 qm_failover_status *
@@ -219,6 +266,7 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
     const char *resource = n->id;
     const qm_status_node *at = n->nodes;
     char *owner = at != NULL ? g_strdup(at->name) : NULL;
+    const qm_node_failure_plan *f = plan_of(s, owner);
     g_autofree char *cause = NULL;
     qm_failover_status *status;
 
@@ -226,23 +274,24 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
     status->owner = owner;
     status->nodes = g_array_new(FALSE, FALSE, sizeof(qm_failover_node));
     g_array_set_clear_func(status->nodes, clear_node);
-    add_nodes(status, s, resource);
+    add_nodes(status, s, resource,
+              f != NULL && f->after != NULL
+                  ? qm__simulation_node(f->after, resource)
+                  : NULL);
     cause = configured_cause(s, n);
     status->configured = cause != NULL;
     if (cause == NULL && !status->general && at != NULL && loses_quorum(s, at))
         cause = g_strdup_printf("without %s, the cluster has no quorum", owner);
     if (cause != NULL) {
         status->general = true;
-        qm__failover_status_exclude(
-            status, cause,
-            status->configured ? "quickmig doctor"
-                               : "corosync-quorumtool -s   # then start the "
-                                 "missing nodes, or add a vote");
-    } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0) {
-        summarize_ready(status);
-    } else if (qm__failover_count(status, QM_FAILOVER_UNVERIFIED) > 0) {
-        status->text = g_strdup("failover is not verified");
-        status->fix = g_strconcat("quickmig verify ", resource, NULL);
+        exclude(status, cause,
+                status->configured
+                    ? "quickmig doctor"
+                    : "corosync-quorumtool -s   # then start the "
+                      "missing nodes, or add a vote");
+    } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0 ||
+               qm__failover_count(status, QM_FAILOVER_UNVERIFIED) > 0) {
+        summarize_candidates(status, f, resource);
     } else {
         summarize_nowhere(status);
     }
@@ -289,4 +338,77 @@ qm__failover_describe(const qm_failover_status *status, int64_t now)
     return g_strdup_printf("%s (rehearsed %" G_GINT64_FORMAT " %s ago)",
                            status->text, minutes < 120 ? minutes : minutes / 60,
                            minutes < 120 ? "min" : "h");
+}
+
+/* --- all VMs ------------------------------------------------------------- */
+
+char *
+qm__failure_plan_text(const qm_node_failure_plan *f)
+{
+    GString *text = g_string_new(NULL);
+
+    for (guint i = 0; i < f->without_room->len; i++)
+        g_string_append_printf(text, "%s%s", i > 0 ? ", " : "no capacity for ",
+                               (const char *) f->without_room->pdata[i]);
+    QM_EACH_IN (const qm_effect, e, f->stopped) {
+        if (e->capacity)
+            continue;
+        g_string_append_printf(text, "%s%s is down", text->len > 0 ? "; " : "",
+                               e->resource);
+        if (e->cause != NULL)
+            g_string_append_printf(text, " (%s)", e->cause);
+    }
+    return g_string_free(text, text->len == 0);
+}
+
+/* Takes @text and @fix. */
+static void
+add_finding(GPtrArray *findings, const char *node, char *text, char *fix)
+{
+    qm_blocker *b = qm__blocker_new(QM_BLOCKER_CAPACITY, text, fix);
+
+    b->node = g_strdup(node);
+    g_ptr_array_add(findings, b);
+}
+
+static void
+add_failure(GPtrArray *findings, const qm_node_failure_plan *f)
+{
+    const char *vm =
+        f->without_room->len > 0 ? f->without_room->pdata[0] : NULL;
+    char *fix = NULL;
+    const char *cause;
+
+    QM_EACH_IN (const qm_effect, e, f->stopped)
+        if (vm == NULL && e->vm)
+            vm = e->resource;
+    if (vm == NULL)
+        return;
+    cause = cause_of_outage(f, vm, &fix);
+    add_finding(findings, f->node->name,
+                g_strdup_printf("if %s fails, %s will be down: %s",
+                                f->node->name, vm, cause),
+                fix);
+}
+
+GPtrArray *
+qm__capacity_findings(const qm_snapshot *s)
+{
+    GPtrArray *findings =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__blocker_free);
+
+    QM_EACH (r, s->cib->primitives) {
+        g_autoptr(GPtrArray) blockers =
+            r->vm ? qm__blockers_of_failover(s->cib, s->monitor, r->id) : NULL;
+
+        QM_EACH_IN (const qm_blocker, b, blockers)
+            if (b->undefined && blocker_for(findings, b->node) == NULL)
+                add_finding(findings, b->node,
+                            g_strdup_printf("%s cannot run on %s: %s", r->id,
+                                            b->node, b->text),
+                            g_strdup(b->fix));
+    }
+    QM_EACH_ITEM (const qm_node_failure_plan, f, s->failures)
+        add_failure(findings, f);
+    return findings;
 }

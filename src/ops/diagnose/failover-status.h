@@ -5,9 +5,10 @@
 
 /*
  * Where a running VM could start if its node failed: the rehearsals, each
- * node's periodic check, and what Pacemaker allows.  Pure.
+ * node's periodic check, and what Pacemaker allows.  Where the snapshot has the
+ * scheduler's answer, that decides; the blockers only explain it.  Pure.
  */
-#include "rating/readiness.h"
+#include "blocker.h"
 #include "ops/cluster/cluster-state.h"
 
 typedef enum {
@@ -27,6 +28,7 @@ typedef struct {
     char *inspected;    /* as in qm_rehearsal */
     int64_t time;       /* of its last rehearsal, µs since 1970; 0: never */
     bool conclusive;    /* that rehearsal passed or failed */
+    bool defect;        /* it is ruled out, and hardly on purpose */
 } qm_failover_node;
 
 typedef struct {
@@ -49,9 +51,6 @@ qm__failover_status_new(const qm_snapshot *snapshot, const char *resource);
 /* The same, also if it does not run: it has no owner then. */
 qm_failover_status *
 qm__failover_status_of(const qm_snapshot *snapshot, const qm_status_rsc *vm);
-/* No node can be used, whatever their own states are. */
-void qm__failover_status_exclude(qm_failover_status *status, const char *cause,
-                                 const char *fix);
 void qm__failover_status_free(qm_failover_status *status);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_failover_status, qm__failover_status_free)
 /* Either may be NULL. */
@@ -61,5 +60,12 @@ unsigned
 qm__failover_count(const qm_failover_status *status, qm_failover_state state);
 /* Its text with the age: "… (rehearsed 3 h ago)".  The caller frees. */
 char *qm__failover_describe(const qm_failover_status *status, int64_t now);
+
+/* "no capacity for a, b; c is down (no quorum)"; NULL: all resources would run.
+ * The caller frees. */
+char *qm__failure_plan_text(const qm_node_failure_plan *plan);
+/* qm_blocker: each node whose failure would leave a VM down or without
+ * capacity, or that lacks a utilization attribute which a VM needs. */
+GPtrArray *qm__capacity_findings(const qm_snapshot *snapshot);
 
 #endif

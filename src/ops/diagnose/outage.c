@@ -8,6 +8,7 @@
 #include "pacemaker/cluster.h"
 #include "outage.h"
 #include "pacemaker/failover.h"
+#include "pacemaker/model/published.h"
 #include "pacemaker/rest.h"
 #include "pacemaker/sbd.h"
 
@@ -21,6 +22,7 @@ qm__outage_free(qm_outage *down)
     g_free(down->resource);
     g_free(down->lost);
     g_free(down->unproven);
+    g_free(down->host_fix);
     g_ptr_array_unref(down->failures);
     qm__blocker_free(down->blocker);
     g_free(down);
@@ -85,6 +87,21 @@ unproven_owner(const qm_outage *down, const qm_cib *cib)
     return NULL;
 }
 
+/* A node's own check names the cause better than libvirt does. */
+static char *
+host_fix(const qm_outage *down, const qm_cib *cib)
+{
+    g_autofree char *name = g_strconcat(QM_TOLD_REASON, down->resource, NULL);
+    char *fix = NULL;
+
+    QM_EACH_IN (const qm_node_failure, f, down->failures)
+        if (fix == NULL)
+            fix = qm__host_fix(qm__cib_transient(cib, f->node, name), f->node,
+                               down->resource)
+                      ?: qm__host_fix(f->reason, f->node, down->resource);
+    return fix;
+}
+
 /* What Pacemaker does not know any more. */
 static void
 add_past(qm_outage *down, const GPtrArray *past)
@@ -136,6 +153,7 @@ qm__outage_new(const qm_cib *cib, const qm_status *monitor,
     if (n != NULL) {
         add_failures(down, cib);
         down->unproven = unproven_owner(down, cib);
+        down->host_fix = host_fix(down, cib);
         down->blocker = find_blocker(down, cib, monitor);
         down->recovering = down->blocker != NULL &&
                            down->blocker->kind == QM_BLOCKER_FENCING_PENDING;
@@ -337,6 +355,13 @@ qm__outage_fix(const qm_outage *down)
             "restore access to the storage; the VM then starts by itself");
     if (down->resource == NULL)
         return g_strdup("quickmig status   # on a node of its cluster");
+    if (down->host_fix != NULL) {
+        const char *comment = strstr(down->host_fix, "   #");
+
+        return g_strdup_printf("%.*s && crm_resource --cleanup --resource %s%s",
+                               (int) (comment - down->host_fix), down->host_fix,
+                               down->resource, comment);
+    }
     if (down->failures->len > 0)
         return g_strdup_printf(
             "crm_resource --cleanup --resource %s   # when the cause is fixed",

@@ -23,6 +23,7 @@ typedef struct {
     GPtrArray *failures; /* qm_node_failure */
     bool awaits_storage; /* its failed start is repeated when that is back */
     qm_blocker *blocker; /* what else keeps it down; NULL: nothing known */
+    char *host_fix; /* for a failed start, by qm__host_fix(); may be NULL */
 } qm_outage;
 
 /* Pure.  NULL: it runs, is being started, or shall not run.  @cib, @monitor

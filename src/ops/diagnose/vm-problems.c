@@ -75,7 +75,7 @@ add_failover(GArray *problems, const qm_vm_report *vm,
         return;
     }
     QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
-        if (n->state == QM_FAILOVER_FAILED)
+        if (n->defect)
             add(problems, QM_PROBLEM_FAILOVER, false,
                 g_strdup_printf("cannot fail over to %s: %s", n->node,
                                 n->reason),

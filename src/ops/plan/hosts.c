@@ -9,22 +9,6 @@
 #include "hosts.h"
 #include "reboots.h"
 
-/* Each node takes several runs of the scheduler, so they share the CPUs. */
-static void
-for_each_parallel(GArray *array, GFunc function, gpointer data)
-{
-    GThreadPool *pool = g_thread_pool_new(
-        function, data, (gint) g_get_num_processors(), FALSE, NULL);
-    guint size = g_array_get_element_size(array);
-
-    /* If a thread cannot be started, the item waits for a running one. */
-    for (guint i = 0; i < array->len; i++)
-        (void) g_thread_pool_push(pool, array->data + (gsize) i * size, NULL);
-    g_thread_pool_free(pool, FALSE, TRUE);
-}
-
-/* --- hosts --------------------------------------------------------------- */
-
 static void
 rate_node(const qm_move_survey *l, const char *node, qm_node_rating *h)
 {
@@ -104,6 +88,27 @@ judge_move(const qm_move_survey *l, qm_node_rating *h)
     g_free(why);
 }
 
+/* Where Pacemaker ignores capacity, the agent still refuses the VM. */
+static void
+check_memory(qm_hosts_result *r)
+{
+    const qm_capacity *c = r->survey.planner->spread->c;
+
+    QM_EACH_IN (const qm_capacity_user, u, c->users) {
+        g_autoptr(GPtrArray) stranded = NULL;
+        g_autofree char *fix = NULL;
+
+        if (r->failover == NULL || u->node < 0 ||
+            !qm__same(u->id, r->survey.target->resource))
+            continue;
+        stranded = qm__capacity_without(c, u->node, &fix);
+        if (qm__ids_contain(stranded, u->id)) {
+            g_clear_pointer(&r->failover, g_free);
+            r->no_failover = g_strdup(QM_NO_MEMORY);
+        }
+    }
+}
+
 static bool
 simulate_all(const qm_op_context *ctx, qm_hosts_result *r, GError **error)
 {
@@ -114,7 +119,8 @@ simulate_all(const qm_op_context *ctx, qm_hosts_result *r, GError **error)
     if (!qm__plan_failover(l->planner, l->target->resource, NULL, &r->failover,
                            &r->no_failover, error))
         return false;
-    for_each_parallel(r->nodes, simulate_node, r);
+    check_memory(r);
+    qm__for_each_parallel(r->nodes, simulate_node, r);
     QM_EACH_ITEM (qm_node_rating, h, r->nodes) {
         if (h->error != NULL)
             return qm__propagate(error, &h->error);
@@ -208,76 +214,11 @@ qm__hosts_result_clear(qm_hosts_result *result)
     qm__move_survey_clear(&result->survey);
 }
 
-/* --- capacity ------------------------------------------------------------ */
-
-static void
-simulate_failure(gpointer item, gpointer planner)
-{
-    qm_node_failure_plan *f = item;
-
-    (void) qm__plan_failure(planner, f->node->name, &f->stopped,
-                            &f->error); /* the caller checks the error */
-}
-
-/* With the default strategy Pacemaker ignores capacity and overcommits the
- * nodes, so there is nothing to ask it. */
-static void
-find_without_room(const qm_capacity *c, guint node, qm_node_failure_plan *f)
-{
-    g_autoptr(GPtrArray) users =
-        qm__capacity_is_counted(c) ? NULL : qm__capacity_without(c, (int) node);
-
-    for (guint i = 0; users != NULL && i < users->len; i++)
-        g_ptr_array_add(f->without_room,
-                        ((qm_capacity_user *) users->pdata[i])->id);
-    QM_EACH_IN (const qm_effect, e, f->stopped)
-        if (e->capacity)
-            g_ptr_array_add(f->without_room, e->resource);
-}
-
-static void
-clear_failure(gpointer p)
-{
-    qm_node_failure_plan *f = p;
-
-    g_ptr_array_unref(f->without_room);
-    g_clear_pointer(&f->stopped, g_ptr_array_unref);
-    g_clear_error(&f->error);
-}
-
 bool
-qm__op_capacity(const qm_op_context *ctx, qm_capacity_result *ret,
-                GError **error)
+qm__op_capacity(const qm_op_context *ctx, qm_snapshot *ret, GError **error)
 {
-    g_autoptr(qm_planner) p = NULL;
-
-    if (!qm__planner_query(ctx, false, &p, error))
+    if (!qm__snapshot_read(ctx, ret, error))
         return false;
-    qm__planner_query_quorum(ctx, p);
-    ret->capacity = qm__capacity_read(p->cib, qm__simulation_status(p->base));
-    ret->nodes = g_array_new(FALSE, FALSE, sizeof(qm_node_failure_plan));
-    g_array_set_clear_func(ret->nodes, clear_failure);
-    for (guint i = 0; i < ret->capacity->nodes->len; i++) {
-        const qm_node_failure_plan f = {.node = ret->capacity->nodes->pdata[i],
-                                        .without_room = g_ptr_array_new()};
-
-        g_array_append_val(ret->nodes, f);
-    }
-    for_each_parallel(ret->nodes, simulate_failure, p);
-    for (guint i = 0; i < ret->nodes->len; i++) {
-        qm_node_failure_plan *f =
-            &g_array_index(ret->nodes, qm_node_failure_plan, i);
-
-        if (f->error != NULL)
-            return qm__propagate(error, &f->error);
-        find_without_room(ret->capacity, i, f);
-    }
-    return true;
-}
-
-void
-qm__capacity_result_clear(qm_capacity_result *result)
-{
-    g_clear_pointer(&result->nodes, g_array_unref);
-    g_clear_pointer(&result->capacity, qm__capacity_free);
+    qm__snapshot_add_capacity(ret);
+    return qm__snapshot_simulate(ctx, ret, true, error);
 }

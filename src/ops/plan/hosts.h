@@ -7,6 +7,7 @@
  * The nodes' suitability for a VM, and their capacity.
  */
 #include "forecast.h"
+#include "ops/cluster/cluster-state.h"
 
 typedef struct {
     const char *node;
@@ -41,23 +42,8 @@ bool qm__op_hosts(const qm_op_context *ctx, const char *vm,
 void qm__hosts_result_clear(qm_hosts_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_hosts_result, qm__hosts_result_clear)
 
-/* What follows if a node fails. */
-typedef struct {
-    const qm_capacity_node *node;
-    GPtrArray *stopped;      /* qm_effect: resources that would be down */
-    GPtrArray *without_room; /* char *: those for which there is no capacity */
-    GError *error;           /* used while it is simulated */
-} qm_node_failure_plan;
-
-typedef struct {
-    qm_capacity *capacity;
-    GArray *nodes; /* qm_node_failure_plan */
-} qm_capacity_result;
-
-/* Zero @ret before the call, and clear it even on failure. */
-bool qm__op_capacity(const qm_op_context *ctx, qm_capacity_result *ret,
-                     GError **error);
-void qm__capacity_result_clear(qm_capacity_result *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_capacity_result, qm__capacity_result_clear)
+/* With the failure of each node.  Clear @ret even on failure. */
+bool
+qm__op_capacity(const qm_op_context *ctx, qm_snapshot *ret, GError **error);
 
 #endif

@@ -311,6 +311,8 @@ refresh_cluster(watch *w, GError **error)
     if (!qm__snapshot_read(w->ctx, &snapshot, error))
         return false;
     qm__snapshot_add_reports(w->ctx, &snapshot);
+    (void) qm__snapshot_simulate(w->ctx, &snapshot, false,
+                                 NULL); /* doctor reports that */
     w->stale_at = qm__deadline_in(STALE_AFTER);
     QM_EACH_IN (entry, e, w->entries) {
         qm_vm_status now;

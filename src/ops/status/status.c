@@ -64,8 +64,11 @@ read_cluster(gpointer data)
     const reader *r = data;
 
     if (concerns_cluster(r->result->vms) &&
-        qm__snapshot_read(r->ctx, &r->result->cluster, NULL))
+        qm__snapshot_read(r->ctx, &r->result->cluster, NULL)) {
         qm__snapshot_add_reports(r->ctx, &r->result->cluster);
+        (void) qm__snapshot_simulate(r->ctx, &r->result->cluster, false,
+                                     NULL); /* doctor reports that */
+    }
     return NULL;
 }
 

@@ -8,6 +8,7 @@
  * other constraints are no suspects.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <string.h>
 #include "effect-cause.h"
 #include "pacemaker/edit/elements.h"
@@ -247,6 +248,99 @@ is_avoided(const qm_schedule *t, const qm_effect *e)
     return t != NULL && !stay;
 }
 
+/* --- capacity ------------------------------------------------------------ */
+
+static int64_t
+amount(const char *text)
+{
+    int64_t value = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
+
+    return CLAMP(value, 0, G_MAXINT32);
+}
+
+/* The least that a node offers of attribute @name, if that is @needed or more.
+ */
+static int64_t
+usual_amount(const qm_cib *cib, const char *name, int64_t needed)
+{
+    int64_t least = 0;
+
+    QM_EACH (n, cib->nodes) {
+        int64_t has = amount(qm__attr(n->utilization, name));
+
+        if (has >= needed && (least == 0 || has < least))
+            least = has;
+    }
+    return MAX(least, needed);
+}
+
+bool
+qm__shortage_find(const qm_cib *cib, const qm_cib_rsc *r, const char *node,
+                  const GPtrArray *others, qm_shortage *ret)
+{
+    const qm_cib_node *n = qm__cib_node(cib, node);
+    g_autoptr(GString) text = g_string_new(NULL), fix = g_string_new(NULL);
+    bool undefined = false;
+
+    for (const qm_cib_rsc *from = r; from != NULL; from = from->template)
+        QM_EACH (a, from->utilization) {
+            const char *has =
+                n != NULL ? qm__attr(n->utilization, a->name) : NULL;
+            int64_t needed = amount(a->value), all = needed;
+
+            QM_EACH_IN (const char, id, others) {
+                const qm_cib_rsc *other = qm__cib_primitive(cib, id);
+
+                if (other != NULL && other != r)
+                    all += amount(qm__rsc_utilization(other, a->name));
+            }
+            if (needed == 0 || all <= amount(has) ||
+                a->value != qm__rsc_utilization(r, a->name))
+                continue;
+            undefined |= has == NULL;
+            g_string_append_printf(text, "%s%s: needs %" PRIi64 ", ",
+                                   text->len > 0 ? "; " : "", a->name, needed);
+            if (has == NULL)
+                g_string_append(text, "not set on the node");
+            else
+                g_string_append_printf(text, "%" PRIi64 " free",
+                                       MAX(amount(has) - all + needed, 0));
+            g_string_append_printf(
+                fix,
+                "%scrm_attribute --node %s --utilization --name %s --update "
+                "%" PRIi64,
+                fix->len > 0 ? " && " : "", node, a->name,
+                has == NULL ? usual_amount(cib, a->name, all) : all);
+        }
+    if (text->len > 0)
+        *ret = (qm_shortage){
+            g_strdup_printf("not enough capacity (%s)", text->str),
+            g_strdup_printf("%s   # if %s has that much", fix->str, node),
+            undefined};
+    return text->len > 0;
+}
+
+/* @t ignores capacity, so it shows what @node would have to hold. */
+static bool
+name_shortage(qm_effect *e, const qm_cib *cib, const qm_schedule *t,
+              const char *node)
+{
+    g_autoptr(GPtrArray) there = g_ptr_array_new();
+    qm_shortage shortage;
+
+    QM_EACH_IN (const qm_primitive, p, t->primitives)
+        if (qm__ids_contain(p->nodes, node))
+            g_ptr_array_add(there, p->id);
+    if (!qm__ids_contain(there, e->resource) ||
+        !qm__shortage_find(cib, qm__cib_primitive(cib, e->resource), node,
+                           there, &shortage))
+        return false;
+    e->cause = g_strconcat(node, ": ", shortage.text, NULL);
+    e->fix = shortage.fix;
+    g_free(shortage.text);
+    return true;
+}
+
 /* --- searching ----------------------------------------------------------- */
 
 static bool
@@ -264,8 +358,12 @@ blame(GPtrArray *effects, const search *s, const suspect *x,
         if (!needs_cause(e) || e->input != s->effect->input ||
             !is_avoided(without, e) || is_avoided(with, e))
             continue;
-        e->cause = g_strdup(x->text);
         e->capacity = x->kind == CAPACITY;
+        QM_EACH (n, s->cib->nodes)
+            if (e->capacity && name_shortage(e, s->cib, without, n->name))
+                break;
+        if (e->cause == NULL)
+            e->cause = g_strdup(x->text);
         if (x->kind == DEPENDENCY || x->kind == LOCATION ||
             x->kind == CLONE_DEPENDENCY)
             e->constraint = g_strdup(x->id);

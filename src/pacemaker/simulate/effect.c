@@ -45,6 +45,7 @@ clear_effect(gpointer p)
     g_free(e->reason);
     g_clear_pointer(&e->input, g_ref_string_release);
     g_free(e->cause);
+    g_free(e->fix);
     g_free(e->constraint);
     g_free(e->reboot);
 }
@@ -139,6 +140,7 @@ char *
 qm__effects_harm(const GPtrArray *effects)
 {
     GString *line = g_string_new(NULL);
+    const char *fix = NULL;
     unsigned n = 0;
 
     QM_EACH_IN (const qm_effect, e, effects) {
@@ -147,9 +149,12 @@ qm__effects_harm(const GPtrArray *effects)
         if (e->impact != QM_IMPACT_HARMFUL || ++n > LISTED)
             continue;
         text = qm__effect_text(e);
+        fix = fix ?: e->fix;
         g_string_append_printf(line, "%s%s", n > 1 ? "; " : "", text);
     }
     if (n > LISTED)
         g_string_append_printf(line, "; and %u more", n - LISTED);
+    if (fix != NULL)
+        g_string_append_printf(line, ". Fix: %s", fix);
     return g_string_free(line, n == 0);
 }

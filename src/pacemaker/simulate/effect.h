@@ -42,6 +42,7 @@ typedef struct {
     char *input;      /* GRefString: the CIB from which it was scheduled */
     qm_impact impact; /* set by src/rating */
     char *cause;      /* NULL: not known */
+    char *fix;        /* a command that removes the cause; may be NULL */
     char *constraint; /* its id, if a constraint is the cause */
     bool capacity;    /* lack of capacity is the cause */
     char *reboot;     /* why its guest loses its memory; set by src/ops */
@@ -62,7 +63,7 @@ GPtrArray *qm__effects_copy(const GPtrArray *effects);
 /* The last one of @resource; or NULL. */
 qm_effect *qm__effects_last(const GPtrArray *effects, const char *resource);
 unsigned qm__effects_count(const GPtrArray *effects, qm_impact impact);
-/* The harmful ones in one line; NULL: none.  The caller frees. */
+/* The harmful ones in one line, and a fix; NULL: none.  The caller frees. */
 char *qm__effects_harm(const GPtrArray *effects);
 
 #endif

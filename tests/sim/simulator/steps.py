@@ -61,10 +61,11 @@ def unordered_between_vms(events, vms):
 class Steps:
     def __init__(self, world):
         self.world, self.cib = world, world.cib
-        self.code, self.output = 0, ""
+        self.code, self.output, self.previous = 0, "", ""
 
     def perform(self, words):
         self.world.log(" ".join(words))
+        self.previous = self.output or self.previous
         self.code, self.output = 0, ""
         if words[-1] == "&":
             self.world.kernel.start(Steps(self.world).perform(words[:-1]))
@@ -109,6 +110,12 @@ class Steps:
                        f"{' '.join(self.output.split())}")
         if not job.ended():
             raise Failure(f"{' '.join(argv)} does not end")
+
+    def do_paste(self, node):
+        fix = re.search(r"\b[Ff]ix: (.*)", self.previous)
+        if not fix:
+            raise Failure(f"no fix in: {self.previous}")
+        yield from self.command(node, "sh", "-c", fix[1])
 
     def do_cluster(self, count, daemon=None, release=None):
         for node in [self.world.add_node() for _ in range(int(count))]:
