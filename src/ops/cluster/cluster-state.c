@@ -134,7 +134,8 @@ qm__snapshot_simulate(const qm_op_context *ctx, qm_snapshot *s, bool always,
     g_autoptr(qm_planner) p = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!always && !are_vms_coupled(s->cib))
+    s->coupled = are_vms_coupled(s->cib);
+    if (!always && !s->coupled)
         return true;
     if (!qm__planner_new(s->cib, &p, error))
         return false;

@@ -33,6 +33,7 @@ typedef struct {
     qm_watchdog watchdog;
     qm_capacity *capacity;
     GArray *failures; /* qm_node_failure_plan, of each host */
+    bool coupled;     /* VMs have dependencies, or compete for capacity */
 } qm_snapshot;
 
 bool

@@ -231,12 +231,24 @@ plan_of(const qm_snapshot *s, const char *node)
     return NULL;
 }
 
+/* The node that the scheduler picks, if it is not ready.  A start that fails
+ * there may find no capacity, or not its dependencies, on a ready one. */
+static const qm_failover_node *
+doubtful_choice(const qm_failover_status *status, const char *next)
+{
+    QM_EACH_ITEM (const qm_failover_node, n, status->nodes)
+        if (qm__same(n->node, next) && n->state != QM_FAILOVER_READY)
+            return n;
+    return NULL;
+}
+
 /* Some node would do for it alone.  That leaves what it depends on, and the
  * node's other VMs. */
 static void
 summarize_candidates(qm_failover_status *status, const qm_node_failure_plan *f,
-                     const char *resource)
+                     const char *resource, const char *next)
 {
+    const qm_failover_node *doubt = doubtful_choice(status, next);
     g_autofree char *fix = NULL, *text = NULL;
     const char *cause = f != NULL ? cause_of_outage(f, resource, &fix) : NULL;
 
@@ -244,11 +256,16 @@ summarize_candidates(qm_failover_status *status, const qm_node_failure_plan *f,
         text = g_strdup_printf("if %s fails, it starts nowhere: %s",
                                status->owner, cause);
         exclude(status, text, fix);
-    } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0) {
-        summarize_ready(status);
-    } else {
+    } else if (qm__failover_count(status, QM_FAILOVER_READY) == 0) {
         status->text = g_strdup("failover is not verified");
         status->fix = g_strconcat("quickmig verify ", resource, NULL);
+    } else if (doubt != NULL) {
+        status->text = g_strdup_printf(
+            "failover is not verified on %s, which Pacemaker would pick: %s",
+            doubt->node, doubt->reason ?: "it was not rehearsed there");
+        status->fix = g_strdup(doubt->fix);
+    } else {
+        summarize_ready(status);
     }
 }
 
@@ -267,6 +284,9 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
     const qm_status_node *at = n->nodes;
     char *owner = at != NULL ? g_strdup(at->name) : NULL;
     const qm_node_failure_plan *f = plan_of(s, owner);
+    const char *next = f != NULL && f->after != NULL
+                           ? qm__simulation_node(f->after, resource)
+                           : NULL;
     g_autofree char *cause = NULL;
     qm_failover_status *status;
 
@@ -274,10 +294,7 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
     status->owner = owner;
     status->nodes = g_array_new(FALSE, FALSE, sizeof(qm_failover_node));
     g_array_set_clear_func(status->nodes, clear_node);
-    add_nodes(status, s, resource,
-              f != NULL && f->after != NULL
-                  ? qm__simulation_node(f->after, resource)
-                  : NULL);
+    add_nodes(status, s, resource, next);
     cause = configured_cause(s, n);
     status->configured = cause != NULL;
     if (cause == NULL && !status->general && at != NULL && loses_quorum(s, at))
@@ -291,7 +308,7 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
                       "missing nodes, or add a vote");
     } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0 ||
                qm__failover_count(status, QM_FAILOVER_UNVERIFIED) > 0) {
-        summarize_candidates(status, f, resource);
+        summarize_candidates(status, f, resource, s->coupled ? next : NULL);
     } else {
         summarize_nowhere(status);
     }

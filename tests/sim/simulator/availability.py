@@ -35,19 +35,20 @@ class Availability:
     def __init__(self, world):
         self.world, self.kernel, self.cib = world, world.kernel, world.cib
         self.active = False
+        self.timed = False              # the time limits are checked
         self.mixed = False              # an older release keeps no time limits
         self.commands = []              # their arguments, while they run
         self.all_succeeded = True
 
-    def begin(self):
-        self.active = True
-        for node in () if self.mixed else self.world.nodes.values():
+    def begin(self, timed):
+        self.active, self.timed = True, timed and not self.mixed
+        for node in self.world.nodes.values() if self.timed else ():
             self.kernel.start(self.limit(
                 self.awaits_fencing, node, FENCING_BEGINS, "is not fenced"))
             self.kernel.start(self.limit(
                 self.strands_a_guest, node, STORAGE_FAILOVER,
                 "keeps a guest without storage"))
-        if not self.mixed:
+        if self.timed:
             self.kernel.start(self.limit_outages())
 
     def limit(self, is_bad, node, seconds, text):
@@ -84,7 +85,7 @@ class Availability:
                         self.awaits_capacity()):
                     since = self.kernel.now
             raise Failure(f"{vm} does not fail over for {FAILOVER_BEGINS} s")
-        if self.active and not self.mixed:
+        if self.timed:
             self.kernel.start(task())
 
     # --- the state of the cluster ---

@@ -6,6 +6,7 @@ import re
 import uuid
 from pathlib import Path
 
+from . import promises
 from .kernel import DIR, SHARED, Failure, mount_tmpfs
 from .libvirt import MACHINE
 from .local import MS_REMOUNT
@@ -229,6 +230,9 @@ class Steps:
             qemu.guest.killed.append(qemu)
             qemu.process.kill()
 
+    def do_foretell(self, name):
+        yield from promises.check(self, name)
+
     def do_crash(self, name, times):
         guest = self.world.guest(name)
         for _ in range(int(times)):
@@ -287,8 +291,8 @@ class Steps:
         if not happened():
             raise Failure(f"no '{event}' within {seconds} s")
 
-    def do_unattended(self):
-        self.world.availability.begin()
+    def do_unattended(self, untimed=None):
+        self.world.availability.begin(timed=not untimed)
 
     def do_recover(self):
         world = self.world
