@@ -110,7 +110,7 @@ no_overlap() {
     has "^warning $TO: migration is slower there: libvirt .*$NO_OVERLAP"
     set_policy cancel
     is_refused move || die "it moved in spite of on_downtime_exceeded=cancel"
-    has "stays on $FROM: the downtime would exceed .*$NO_OVERLAP"
+    has "(stays|runs) on $FROM: the downtime would exceed .*$NO_OVERLAP"
     set_policy pause
     arrives
     has "libvirt on $TO $NO_OVERLAP .*downtime was longer"
