@@ -11,6 +11,10 @@
 #include <stdint.h>
 #include "pacemaker/model/status-model.h"
 
+/* For a cluster that would lose its quorum with one more node. */
+#define QM_QUORUM_FIX                                                          \
+    "corosync-quorumtool -s   # then start the missing nodes, or add a vote"
+
 /* The ids of the nodes without which the others have no quorum. */
 bool qm__quorum_needs(int64_t deadline, GStrv *ret_ids, GError **error);
 /* The pure part.  @text: printed by corosync-quorumtool -s.  CORRUPT. */

@@ -302,10 +302,7 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
     if (cause != NULL) {
         status->general = true;
         exclude(status, cause,
-                status->configured
-                    ? "quickmig doctor"
-                    : "corosync-quorumtool -s   # then start the "
-                      "missing nodes, or add a vote");
+                status->configured ? "quickmig doctor" : QM_QUORUM_FIX);
     } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0 ||
                qm__failover_count(status, QM_FAILOVER_UNVERIFIED) > 0) {
         summarize_candidates(status, f, resource, s->coupled ? next : NULL);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include "effect-cause.h"
 #include "pacemaker/edit/elements.h"
+#include "pacemaker/quorum.h"
 #include "schedule.h"
 
 #define SEARCHES_MAX 8
@@ -364,6 +365,8 @@ blame(GPtrArray *effects, const search *s, const suspect *x,
                 break;
         if (e->cause == NULL)
             e->cause = g_strdup(x->text);
+        if (x->kind == QUORUM)
+            e->fix = g_strdup(QM_QUORUM_FIX);
         if (x->kind == DEPENDENCY || x->kind == LOCATION ||
             x->kind == CLONE_DEPENDENCY)
             e->constraint = g_strdup(x->id);
