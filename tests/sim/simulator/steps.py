@@ -138,7 +138,8 @@ class Steps:
 
     def do_files(self, name):
         disk = Path(SHARED, f"{name}.img")
-        disk.write_bytes(bytes(1 << 16))
+        # Equal disks would look like each other's block copies.
+        disk.write_bytes((bytes(64) + name.encode()).ljust(1 << 16, b"\0"))
         os.utime(disk, (self.world.kernel.wall,) * 2)
         Path(SHARED, f"{name}.xml").write_text(DOMAIN.format(
             name=name, uuid=uuid.uuid5(uuid.NAMESPACE_DNS, name),
