@@ -395,18 +395,35 @@ fail_node(const qm_planner *p, qm_simulation *s, const char *node)
                         n == NULL || !qm__quorum_depends_on(p->quorum, n->id));
 }
 
+/* Pacemaker would start it elsewhere, but the interlock refuses. */
+static bool
+lacks_fencing(const qm_planner *p, const char *resource, const char *failed)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(p->cib, resource);
+
+    return !qm__cib_fences(p->cib) && r != NULL && r->vm && failed != NULL &&
+           qm__same(qm__simulation_node(p->base, resource), failed);
+}
+
 /* Why @resource is down; NULL: it runs, and not on @failed. */
 static qm_effect *
-outage_of(qm_simulation *s, const char *resource, const char *failed,
-          const char *wanted)
+outage_of(const qm_planner *p, qm_simulation *s, const char *resource,
+          const char *failed, const char *wanted)
 {
     const char *node = qm__simulation_node(s, resource);
     qm_effect *e = qm__effects_last(qm__simulation_effects(s), resource);
+    bool runs = node != NULL && g_strcmp0(node, failed) != 0;
 
-    if (node != NULL && g_strcmp0(node, failed) != 0)
+    if (runs && !lacks_fencing(p, resource, failed))
         return NULL;
-    if (e == NULL || e->kind != QM_EFFECT_STOP)
+    if (runs || e == NULL || e->kind != QM_EFFECT_STOP)
         e = qm__simulation_add_stay(s, resource, wanted);
+    if (runs) {
+        g_free(e->node);
+        e->node = g_strdup(failed);
+        e->cause = g_strdup("fencing is disabled");
+        e->fix = g_strdup("quickmig doctor");
+    }
     e->impact = QM_IMPACT_HARMFUL;
     return e;
 }
@@ -433,7 +450,7 @@ qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
     down = qm__effects_new();
     QM_EACH_IN (const qm_primitive, r, qm__simulation_primitives(p->base)) {
         qm_effect *e =
-            is_service(p->base, r) ? outage_of(s, r->id, node, NULL) : NULL;
+            is_service(p->base, r) ? outage_of(p, s, r->id, node, NULL) : NULL;
 
         if (e != NULL)
             g_ptr_array_add(down, g_atomic_rc_box_acquire(e));
@@ -475,7 +492,7 @@ qm__plan_failover(const qm_planner *p, const char *vm, const char *node,
         confine(s, vm, node);
     if (!qm__simulation_run(s, error))
         return false;
-    e = outage_of(s, vm, owner, node);
+    e = outage_of(p, s, vm, owner, node);
     *ret_node = e == NULL ? g_strdup(qm__simulation_node(s, vm)) : NULL;
     *ret_why_not = NULL;
     if (e == NULL)

@@ -203,10 +203,7 @@ can_fence(const qm_cib *cib)
 bool
 qm__require_managed(const qm_cib *cib, GError **error)
 {
-    const char *old = qm__cib_property(cib, "stonith-enabled");
-    const char *new = qm__cib_property(cib, "fencing-enabled");
-
-    if (!qm__cib_bool(new != NULL ? new : old, true) || can_fence(cib))
+    if (!qm__cib_fences(cib) || can_fence(cib))
         return true;
     return qm__fail(
         error, QM_ERROR_REFUSED,

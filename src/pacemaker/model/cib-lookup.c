@@ -222,6 +222,14 @@ qm__cib_counts_capacity(const qm_cib *cib)
     return strategy != NULL && strcmp(strategy, "default") != 0;
 }
 
+bool
+qm__cib_fences(const qm_cib *cib)
+{
+    return qm__cib_bool(qm__cib_property(cib, "fencing-enabled")
+                            ?: qm__cib_property(cib, "stonith-enabled"),
+                        true);
+}
+
 int64_t
 qm__cib_score(const char *text)
 {

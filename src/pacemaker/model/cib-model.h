@@ -172,6 +172,8 @@ const char *qm__attr_unconditional(const qm_attr *list, const char *name);
 const char *qm__cib_property(const qm_cib *cib, const char *name);
 /* By its placement-strategy. */
 bool qm__cib_counts_capacity(const qm_cib *cib);
+/* Is fencing enabled? */
+bool qm__cib_fences(const qm_cib *cib);
 /* A boolean property. */
 bool qm__cib_flag(const qm_cib *cib, const char *name, bool otherwise);
 
