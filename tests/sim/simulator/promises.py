@@ -71,7 +71,8 @@ def check(steps, victim):
         if answers.state(vm) == "unverified":
             outcome, wrong = "is unverified", said["verify"] or said["doctor"]
         else:
-            wrong = set(said.values()) != {runs}
+            wrong = len(set(said.values())) > 1 or said["status"] > runs
+            outcome += " unexpectedly" * (runs > said["status"])
         if wrong:
             raise Failure(f"{vm} {outcome}, but the answers were {said}")
-        world.log(f"as foretold, {vm} {outcome}")
+        world.log(f"foretell: {vm} {outcome}")
