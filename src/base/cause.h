@@ -21,6 +21,7 @@ typedef enum {
     QM_CAUSE_BOOTED,         /* a cold boot */
     QM_CAUSE_STOPPING,       /* a save that is not part of a migration */
     QM_CAUSE_GIVES_WAY,      /* a stop is postponed for a failover */
+    QM_CAUSE_ENDED,          /* the domain was found gone */
 } qm_cause;
 
 /* In the cause of a commit, before the percentage. */
@@ -28,6 +29,10 @@ typedef enum {
 
 /* In the cause of a boot or restore, after the name of a drive. */
 #define QM_CAUSE_EJECTED " ejected: "
+
+/* At the end of the cause of an OFF record that is an outage. */
+#define QM_CAUSE_UNASKED      "; not requested"
+#define QM_CAUSE_NODE_FAILURE "; node failure"
 
 /* The words by which @cause is recognized; not for QM_CAUSE_OTHER. */
 const char *qm__cause_text(qm_cause cause);

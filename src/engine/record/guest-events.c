@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include <string.h>
 #include "base/cause.h"
 #include "crash-loop.h"
 #include "engine/state/stop-request.h"
@@ -79,33 +80,92 @@ was_stopped_blind(const qm_engine *e, const qm_record *before)
     return false;
 }
 
-void
-qm__engine_record_end(qm_engine *e, const qm_record *before,
-                      const qm_decision *d)
+static bool
+has_run(const qm_record *r)
 {
-    const qm_node *self = qm__cluster_self(e->cluster);
+    return r->state == QM_STATE_RUNNING || r->state == QM_STATE_SAVING;
+}
+
+static qm_ev_type
+outage_of(qm_engine *e, const qm_record *before, const qm_decision *d)
+{
     bool boot = d->row->action == QM_ACTION_COLD_BOOT;
-    bool ran =
-        before->state == QM_STATE_RUNNING || before->state == QM_STATE_SAVING;
 
     if ((!e->scheduled && !e->migration.precopy) || !had_memory(before) ||
         (!boot && d->next.state != QM_STATE_OFF) ||
         is_failed_boot(e, before, d) || was_stopped_blind(e, before))
-        return;
-    if (!ran || qm_lifecycle_owner(before, self, false) != QM_OWNER_SELF) {
-        e->start.failed_over = ran && before->owner.id != self->id;
-        (void) qm__ev_post(QM_EV_VM_LOST, e->resource,
-                           ran ? before->owner.name : NULL,
-                           ran ? NULL : "its memory could not be restored");
-        return;
-    }
+        return QM_EV_UNKNOWN;
+    if (!has_run(before) ||
+        qm_lifecycle_owner(before, qm__cluster_self(e->cluster), false) !=
+            QM_OWNER_SELF)
+        return QM_EV_VM_LOST;
     /* A start in the background finds the record of its first attempt. */
-    if (boot ? e->job.kind == QM_JOB_QUEUED_START : was_wanted(e))
-        return;
-    qm__crash_loop_count(e, before);
-    (void) qm__ev_post(QM_EV_VM_CRASHED, e->resource, self->name,
-                       d->row->event == QM_EVENT_POWERED_OFF ? d->next.cause
-                                                             : NULL);
+    return (boot ? e->job.kind == QM_JOB_QUEUED_START : was_wanted(e))
+               ? QM_EV_UNKNOWN
+               : QM_EV_VM_CRASHED;
+}
+
+static const char *
+mark_of(qm_ev_type outage)
+{
+    return outage == QM_EV_VM_LOST ? QM_CAUSE_NODE_FAILURE : QM_CAUSE_UNASKED;
+}
+
+qm_ev_type
+qm__engine_mark_outage(qm_engine *e, const qm_record *before, qm_decision *d)
+{
+    qm_ev_type outage = outage_of(e, before, d);
+
+    if (outage != QM_EV_UNKNOWN && has_run(before) &&
+        d->next.state == QM_STATE_OFF &&
+        strlen(d->next.cause) + strlen(mark_of(outage)) < QM_CAUSE_MAX)
+        g_strlcat(d->next.cause, mark_of(outage), QM_CAUSE_MAX);
+    return outage;
+}
+
+/* Every node makes the same event of @r, so the log has it once. */
+static void
+post_outage(const qm_engine *e, qm_ev_type outage, const char *node,
+            const qm_record *r)
+{
+    g_autofree char *cause = g_strdup(r->cause);
+    bool explains = outage == QM_EV_VM_CRASHED && r->state == QM_STATE_OFF &&
+                    qm__cause_of_record(cause) != QM_CAUSE_ENDED;
+    g_autoptr(qm_ev) ev = NULL;
+
+    if (g_str_has_suffix(cause, mark_of(outage)))
+        cause[strlen(cause) - strlen(mark_of(outage))] = '\0';
+    ev = qm__ev_new(r->time_us, outage, e->resource, node,
+                    explains ? cause : NULL);
+    (void) qm__ev_log_add(ev, NULL);
+}
+
+/* The node that wrote @off may have failed before it passed the event on. */
+static void
+repeat_outage(const qm_engine *e, const qm_record *off)
+{
+    if (g_str_has_suffix(off->cause, mark_of(QM_EV_VM_LOST)))
+        post_outage(e, QM_EV_VM_LOST, off->owner.name, off);
+    if (g_str_has_suffix(off->cause, mark_of(QM_EV_VM_CRASHED)))
+        post_outage(e, QM_EV_VM_CRASHED, off->owner.name, off);
+}
+
+void
+qm__engine_record_end(qm_engine *e, const qm_record *before, qm_ev_type outage)
+{
+    if (e->scheduled && before->state == QM_STATE_OFF)
+        repeat_outage(e, before);
+    if (outage == QM_EV_VM_LOST)
+        e->start.failed_over =
+            has_run(before) &&
+            before->owner.id != qm__cluster_self(e->cluster)->id;
+    if (outage == QM_EV_VM_CRASHED)
+        qm__crash_loop_count(e, before);
+    if (outage != QM_EV_UNKNOWN && has_run(before))
+        post_outage(e, outage, before->owner.name, &e->record);
+    else if (outage != QM_EV_UNKNOWN)
+        (void) qm__ev_post(outage, e->resource, NULL,
+                           "its memory could not be restored");
 }
 
 void

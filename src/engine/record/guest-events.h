@@ -8,10 +8,15 @@
  * although nobody asked for that, or is booted.
  */
 #include "engine/engine.h"
+#include "events/event.h"
 
-/* After @d was written over @before. */
-void qm__engine_record_end(qm_engine *e, const qm_record *before,
-                           const qm_decision *d);
+/* The event for writing @d over @before; QM_EV_UNKNOWN: none.  The cause of an
+ * OFF record gets a mark, from which the next boot repeats that event. */
+qm_ev_type
+qm__engine_mark_outage(qm_engine *e, const qm_record *before, qm_decision *d);
+/* After that write. */
+void
+qm__engine_record_end(qm_engine *e, const qm_record *before, qm_ev_type outage);
 void qm__engine_record_boot(const qm_engine *e);
 /* By the process that has resumed a migrated guest. */
 void qm__engine_record_arrival(qm_engine *e);

@@ -268,11 +268,13 @@ add_figures(qm_engine *e, qm_event event, const qm_figures *figures,
 /* One decision on the record as known, written. */
 static bool
 try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
-               qm_decision *d, GError **error)
+               int64_t deadline, qm_decision *d, GError **error)
 {
     const qm_record before = e->record;
     qm_facts facts = own_facts(e);
+    qm_ev_type outage = QM_EV_UNKNOWN;
 
+    qm__vault_set_deadline(e->vault, qm__engine_call(e, deadline));
     if (figures->decide == NULL &&
         !qm__engine_facts(e, &e->record, event, &facts, error))
         return false;
@@ -291,10 +293,13 @@ try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
         return true;
     if (d->next.state == QM_STATE_OFF && figures->decide == NULL)
         qm__firmware_ended(e);
+    if (figures->decide == NULL) /* it may wait for the CIB */
+        outage = qm__engine_mark_outage(e, &before, d);
+    qm__vault_set_deadline(e->vault, qm__engine_call(e, deadline));
     if (!write_next(e, d->row, &d->next, figures, error))
         return false;
     if (figures->decide == NULL)
-        qm__engine_record_end(e, &before, d);
+        qm__engine_record_end(e, &before, outage);
     qm__engine_report(e, "record", "%s -> %s, generation %" PRIu64 ": %s",
                       qm_state_name(d->row->from), qm_state_name(d->row->to),
                       d->next.generation, d->next.cause);
@@ -321,9 +326,8 @@ qm__engine_transition(qm_engine *e, qm_event event, const qm_figures *figures,
         g_autoptr(GError) why = NULL;
         qm_decision d;
 
-        qm__vault_set_deadline(e->vault, qm__engine_call(e, deadline));
-        if (try_transition(e, event, figures != NULL ? figures : &none, &d,
-                           &why)) {
+        if (try_transition(e, event, figures != NULL ? figures : &none,
+                           deadline, &d, &why)) {
             qm__engine_time_vault(e);
             if (ret_decision != NULL)
                 *ret_decision = d;
