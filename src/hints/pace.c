@@ -8,19 +8,21 @@
 #define STEP_SHARE 8
 #define STEP_MIN   (UINT64_C(4) << 20) /* bytes */
 #define STEP_MAX   (UINT64_C(128) << 20)
-#define MARKS      2 /* a second, at most: each takes two messages */
+#define MARKS      2 /* a second, until the end is near: two messages each */
 #define LAST       (UINT64_C(8) << 20) /* with so many left it is awaited */
 #define TAIL_SHARE 4 /* after that, of what is copied in a second */
 #define TAIL_MIN   (UINT64_C(1) << 20)
 /* The destination's QEMU is loading once more is taken than pipes hold. */
 #define COLD_TAKEN (UINT64_C(6) << 20) /* bytes */
 
-/* How much will be left at the next mark? */
+/* How much will be left at the next mark?  What is left is overestimated, so
+ * the last mark may never be reached: those before it have to be close. */
 static uint64_t
 after(const qm_pace *p, uint64_t left)
 {
-    uint64_t step =
-        MAX(CLAMP(left / STEP_SHARE, STEP_MIN, STEP_MAX), p->raw_rate / MARKS);
+    uint64_t sparse = p->raw_rate / MARKS;
+    uint64_t step = MAX(CLAMP(left / STEP_SHARE, STEP_MIN, STEP_MAX),
+                        left > sparse ? MIN(sparse, left - sparse) : 0);
 
     return left <= LAST ? 0 : left - MIN(step, left - LAST);
 }

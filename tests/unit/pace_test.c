@@ -71,9 +71,10 @@ test_more_than_expected(void **state)
  * @slowness.  What it says it says at marks.  Returns the largest distance with
  * no more than @near left. */
 static uint64_t
-follow(uint64_t total, unsigned slowness, uint64_t near, unsigned *ret_marks)
+follow_at(uint64_t rate, uint64_t total, unsigned slowness, uint64_t near,
+          unsigned *ret_marks)
 {
-    qm_pace p = {.warm = true};
+    qm_pace p = {.warm = true, .raw_rate = rate};
     uint64_t written = 0, taken = 0, said = 0, most = 0;
     unsigned stuck = 0;
 
@@ -96,6 +97,8 @@ follow(uint64_t total, unsigned slowness, uint64_t near, unsigned *ret_marks)
     }
     return most;
 }
+
+#define follow(...) follow_at(0, __VA_ARGS__)
 
 static void
 test_the_distance_is_bounded(void **state)
@@ -122,11 +125,22 @@ test_two_marks_a_second(void **state)
     bool mark;
 
     qm__pace_look(&p, 5000 * MIB, 0);
-    for (uint64_t at = 0; at < 4990 * MIB; at += MIB) {
+    for (uint64_t at = 0; at < 4400 * MIB; at += MIB) {
         (void) ask(&p, at, at, &mark);
         marks += mark;
     }
-    assert_in_range(marks, 9, 10);
+    assert_in_range(marks, 7, 9);
+}
+
+/* The copy may end some tens of MiB before it is expected to. */
+static void
+test_a_fast_copy_is_close_near_its_end(void **state)
+{
+    unsigned marks;
+
+    for (uint64_t rate = 100 * MIB; rate <= 1600 * MIB; rate *= 2)
+        assert_in_range(follow_at(rate, 1000 * MIB, 3, 32 * MIB, &marks), MIB,
+                        9 * MIB);
 }
 
 /* QEMU was over what is zero before anybody looked. */
@@ -222,6 +236,7 @@ main(void)
         cmocka_unit_test(test_a_large_guest_waits_too),
         cmocka_unit_test(test_the_distance_is_bounded),
         cmocka_unit_test(test_two_marks_a_second),
+        cmocka_unit_test(test_a_fast_copy_is_close_near_its_end),
         cmocka_unit_test(test_zeros),
         cmocka_unit_test(test_nothing_is_on_its_way_at_the_last),
         cmocka_unit_test(test_a_new_pass_has_marks_of_its_own),
