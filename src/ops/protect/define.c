@@ -75,14 +75,6 @@ clear_definition(definition *d)
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(definition, clear_definition)
 
-static bool
-is_managed(const qm_cib *cib, const qm_cib_rsc *r)
-{
-    return qm__cib_bool(qm__cib_meta(cib, r, "is-managed"), true) &&
-           !qm__cib_bool(qm__cib_meta(cib, r, "maintenance"), false) &&
-           !qm__cib_flag(cib, "maintenance-mode", false);
-}
-
 static char *
 started_here(const char *id)
 {
@@ -118,7 +110,7 @@ qm__defines_due(const qm_cib *cib)
         qm_vm_completeness state;
         g_autofree char *here = NULL;
 
-        if (!r->vm || !is_managed(cib, r))
+        if (!r->vm || !qm__cib_is_managed(cib, r))
             continue;
         state = qm__vm_completeness(cib, r);
         if (state != QM_VM_COMPLETE && !qm__cib_is_stopped(cib, r))
@@ -496,7 +488,7 @@ define(definition *d, GError **error)
     if (!read_resource(d, error))
         return false;
     if (!d->request->starts &&
-        !is_managed(d->cib, qm__cib_primitive(d->cib, d->id)))
+        !qm__cib_is_managed(d->cib, qm__cib_primitive(d->cib, d->id)))
         return true;
     if (d->completeness == QM_VM_COMPLETE && d->params->config == NULL &&
         !qm__found_guest_get(d->id, NULL))

@@ -143,6 +143,14 @@ qm__cib_is_stopped(const qm_cib *cib, const qm_cib_rsc *r)
     return role != NULL && g_ascii_strcasecmp(role, "Stopped") == 0;
 }
 
+bool
+qm__cib_is_managed(const qm_cib *cib, const qm_cib_rsc *r)
+{
+    return qm__cib_bool(qm__cib_meta(cib, r, "is-managed"), true) &&
+           !qm__cib_bool(qm__cib_meta(cib, r, "maintenance"), false) &&
+           !qm__cib_flag(cib, "maintenance-mode", false);
+}
+
 const char *
 qm__rsc_param(const qm_cib_rsc *r, const char *name)
 {

@@ -198,6 +198,8 @@ const char *
 qm__cib_meta(const qm_cib *cib, const qm_cib_rsc *r, const char *name);
 /* By its target-role. */
 bool qm__cib_is_stopped(const qm_cib *cib, const qm_cib_rsc *r);
+/* By its meta attributes and the cluster's maintenance mode. */
+bool qm__cib_is_managed(const qm_cib *cib, const qm_cib_rsc *r);
 /* These three: its own, or its template's. */
 const char *qm__rsc_param(const qm_cib_rsc *r, const char *name);
 const char *qm__rsc_utilization(const qm_cib_rsc *r, const char *name);
