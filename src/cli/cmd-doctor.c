@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "cli.h"
-#include "doctor/finding-json.h"
+#include "doctor/doctor.h"
 
 static cli_severity
 worst_of(const GPtrArray *findings, const cli_check *check)
@@ -97,7 +97,7 @@ summary(const GPtrArray *findings, unsigned skipped)
     return g_string_free(text, FALSE);
 }
 
-/* Of which nodes nothing is known, or not all. */
+/* The nodes of which nothing is known. */
 static void
 print_silent(const GPtrArray *nodes, GString *out)
 {
@@ -139,6 +139,24 @@ print_nodes(JsonBuilder *b, const GPtrArray *nodes)
 }
 
 static void
+print_finding_json(JsonBuilder *b, const cli_finding *f)
+{
+    json_builder_begin_object(b);
+    cli_json_string(b, "check", f->check->name);
+    cli_json_string(b, "severity", cli_severity_name(f->severity));
+    cli_json_string(b, "subject", f->subject);
+    cli_json_string(b, "text", f->text);
+    cli_json_string(b, "fix", f->mend);
+    if (f->nodes != NULL) {
+        cli_json_array(b, "nodes");
+        QM_EACH_IN (const char, node, f->nodes)
+            json_builder_add_string_value(b, node);
+        json_builder_end_array(b);
+    }
+    json_builder_end_object(b);
+}
+
+static void
 print_json(const cli_patient *p, const GPtrArray *findings,
            const GPtrArray *nodes, unsigned skipped, JsonBuilder *b)
 {
@@ -155,8 +173,10 @@ print_json(const cli_patient *p, const GPtrArray *findings,
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    json_builder_set_member_name(b, "findings");
-    cli_findings_json(b, findings);
+    cli_json_array(b, "findings");
+    QM_EACH_IN (const cli_finding, f, findings)
+        print_finding_json(b, f);
+    json_builder_end_array(b);
     if (nodes != NULL)
         print_nodes(b, nodes);
 }
@@ -178,17 +198,16 @@ judge(const GPtrArray *findings, unsigned skipped, GError **error)
 bool
 cli_doctor(const cli_options *o, cli_output *out, GError **error)
 {
-    cli_round *others = o->all ? cli_round_begin() : NULL;
+    g_autoptr(GPtrArray) nodes = o->all ? cli_round_begin(&o->op) : NULL;
     g_autoptr(GPtrArray) findings = NULL;
-    g_autoptr(GPtrArray) nodes = NULL;
     cli_patient patient = {0};
     unsigned skipped;
     bool ok;
 
     cli_patient_gather(&o->op, &patient);
     findings = cli_examine(&patient, &skipped);
-    if (others != NULL)
-        nodes = cli_round_end(others, &patient, findings);
+    if (nodes != NULL)
+        cli_round_end(&o->op, nodes, &patient, findings);
     if (o->json)
         print_json(&patient, findings, nodes, skipped, out->json);
     else

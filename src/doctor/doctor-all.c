@@ -1,50 +1,57 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * What the other nodes find, each on itself and from where it stands: a vault
- * may be out of reach for one of them only.  Their quickmigds say it
- * (node/examine.c).  What several have found alike is one finding.
+ * doctor --all: every node examines itself, because a vault may be out of reach
+ * for only one of them.  Equal findings of several nodes are merged.
  */
 #include "config.h"
-#include <inttypes.h>
-#include <poll.h>
 #include <string.h>
-#include <json-glib/json-glib.h>
-#include "base/timeouts.h"
-#include "pacemaker/cib.h"
 #include "doctor.h"
-#include "hints/peer.h"
-#include "pacemaker/model/published.h"
-#include "pacemaker/cluster-attributes.h"
-#include "pacemaker/cluster.h"
+#include "ops/lookup/vm-report.h"
+#include "pacemaker/cib.h"
 
-#define OPEN    (2 * QM_S)
-#define HEARD   (5 * QM_S)   /* to say that it looks */
-#define ANSWER  (130 * QM_S) /* to have looked */
-#define LOOK_MS 700
+enum { CHECK, SEVERITY, SUBJECT, TEXT, FIX, COLUMNS };
+
+typedef struct {
+    GStrv findings; /* COLUMNS for each */
+} answer;
+
+QM_DEFINE_RESULT_CLEANUP(answer, qm__remote_doctor)
 
 /* Of a check that this version does not have. */
 static const cli_check unknown = {.name = "other", .meaning = ""};
 
-struct cli_round {
-    qm_peer *peer;
-    uint64_t question;
-    int64_t asked;
-};
+/* --- on each node -------------------------------------------------------- */
 
-cli_round *
-cli_round_begin(void)
+static bool
+examine(const qm_op_context *caller, const void *request, void *ret,
+        GError **error)
 {
-    cli_round *r = g_new0(cli_round, 1);
-    qm_message ask = {.kind = QM_MESSAGE_EXAMINE};
+    const qm_op_context ctx = {.timeout = caller->timeout, .move_timeout = -1};
+    g_autoptr(GStrvBuilder) texts = g_strv_builder_new();
+    g_autoptr(GPtrArray) findings = NULL;
+    cli_patient patient = {0};
+    unsigned skipped;
 
-    r->question = (uint64_t) g_get_real_time();
-    r->asked = qm__now();
-    ask.time.question = r->question;
-    if (qm__peer_open(false, qm__deadline_in(OPEN), &r->peer, NULL))
-        qm__peer_send(r->peer, &ask);
-    return r; /* without corosync nobody answers, and that is told */
+    cli_patient_gather(&ctx, &patient);
+    findings = cli_examine(&patient, &skipped);
+    QM_EACH_IN (const cli_finding, f, findings)
+        g_strv_builder_add_many(texts, f->check->name,
+                                cli_severity_name(f->severity), f->subject,
+                                f->text, f->mend != NULL ? f->mend : "", NULL);
+    ((answer *) ret)->findings = g_strv_builder_end(texts);
+    cli_patient_clear(&patient);
+    return true;
 }
+
+const qm_remote_op qm__remote_doctor = {
+    .name = "doctor",
+    .run = examine,
+    .request = (const qm_field[]){{0}},
+    .result = QM_FIELDS(QM_FIELD(LIST, answer, findings)),
+    .result_size = sizeof(answer),
+    .timeout_s = 120,
+};
 
 /* --- findings ------------------------------------------------------------ */
 
@@ -84,158 +91,96 @@ found_by(cli_finding *f, const char *node)
     g_ptr_array_add(f->nodes, g_strdup(node));
 }
 
-static const char *
-member(JsonObject *o, const char *name)
-{
-    return json_object_get_string_member_with_default(o, name, "");
-}
-
 static void
-take_finding(GPtrArray *findings, JsonObject *o, const char *node)
+take_finding(char *const *row, const char *node, GPtrArray *findings)
 {
-    const char *mend = member(o, "fix");
-    cli_finding told = {.check = check_named(member(o, "check")),
-                        .severity = severity_named(member(o, "severity")),
-                        .subject = (char *) member(o, "subject"),
-                        .text = (char *) member(o, "text")};
+    const cli_finding told = {.check = check_named(row[CHECK]),
+                              .severity = severity_named(row[SEVERITY]),
+                              .subject = row[SUBJECT],
+                              .text = row[TEXT]};
     cli_finding *same = find_same(findings, &told);
 
     if (same == NULL) {
-        same = g_new0(cli_finding, 1);
-        *same = told;
+        same = g_memdup2(&told, sizeof told);
         same->subject = g_strdup(told.subject);
         same->text = g_strdup(told.text);
-        same->mend = mend[0] != '\0' ? g_strdup(mend) : NULL;
+        same->mend = *row[FIX] != '\0' ? g_strdup(row[FIX]) : NULL;
         g_ptr_array_add(findings, same);
     }
     found_by(same, node);
 }
 
-bool
-cli_round_take(const char *text, uint64_t question, const char *node,
-               GPtrArray *findings, char **ret_error)
+void
+cli_round_take(char *const *texts, const char *node, GPtrArray *findings)
 {
-    g_autoptr(JsonParser) parser = json_parser_new();
-    JsonObject *o;
-    JsonNode *list;
-    gint64 left_out;
+    guint length = texts != NULL ? g_strv_length((char **) texts) : 0;
 
-    if (!json_parser_load_from_data(parser, text, -1, NULL) ||
-        !JSON_NODE_HOLDS_OBJECT(json_parser_get_root(parser)))
-        return false;
-    o = json_node_get_object(json_parser_get_root(parser));
-    if ((uint64_t) json_object_get_int_member_with_default(o, "question", 0) <
-        question)
-        return false; /* an old one */
-    if (member(o, "error")[0] != '\0')
-        *ret_error = g_strdup(member(o, "error"));
-    list = json_object_get_member(o, "findings");
-    for (guint i = 0; list != NULL && JSON_NODE_HOLDS_ARRAY(list) &&
-                      i < json_array_get_length(json_node_get_array(list));
-         i++) {
-        JsonNode *n = json_array_get_element(json_node_get_array(list), i);
-
-        if (JSON_NODE_HOLDS_OBJECT(n))
-            take_finding(findings, json_node_get_object(n), node);
-    }
-    left_out = json_object_get_int_member_with_default(o, "left_out", 0);
-    if (left_out > 0)
-        *ret_error = g_strdup_printf("%" PRIi64 " more findings: run quickmig "
-                                     "doctor there",
-                                     (int64_t) left_out);
-    return true;
+    for (guint i = 0; i + COLUMNS <= length; i += COLUMNS)
+        take_finding(texts + i, node, findings);
 }
 
-/* --- the others ---------------------------------------------------------- */
+/* --- on the node that asks ----------------------------------------------- */
 
 static void
-free_node(gpointer p)
+free_node(gpointer data)
 {
-    g_free(((cli_node *) p)->name);
-    g_free(((cli_node *) p)->error);
-    g_free(p);
+    cli_node *n = data;
+
+    qm__channel_close(n->channel);
+    g_free(n->name);
+    g_free(n->error);
+    g_free(n);
 }
 
 static void
-fail(cli_node *n, const char *why)
+fail(cli_node *n, const GError *why)
 {
-    n->answered = true;
-    n->error = g_strdup(why);
-}
-
-static GPtrArray *
-list_nodes(const cli_round *r, const cli_patient *p)
-{
-    GPtrArray *nodes = g_ptr_array_new_with_free_func(free_node);
-
-    QM_EACH (at, p->monitor != NULL ? p->monitor->hosts : NULL) {
-        cli_node *n = g_new0(cli_node, 1);
-
-        n->name = g_strdup(at->name);
-        n->id = at->id;
-        g_ptr_array_add(nodes, n);
-        if (g_strcmp0(n->name, p->self) == 0)
-            n->answered = true;
-        else if (!at->online)
-            fail(n, "it is offline");
-        else if (r->peer == NULL || !qm__peer_has_daemon(r->peer, n->id))
-            fail(n, "quickmigd does not run there: run quickmig doctor on it");
-    }
-    return nodes;
-}
-
-static void
-hear(cli_round *r, GPtrArray *nodes)
-{
-    qm_message m;
-
-    while (r->peer != NULL && qm__peer_next(r->peer, &m))
-        QM_EACH_IN (cli_node, n, nodes)
-            n->heard |= m.kind == QM_MESSAGE_EXAMINES && m.from == n->id &&
-                        m.time.question == r->question;
-}
-
-/* Returns how many are still to answer. */
-static guint
-look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
-{
-    g_autoptr(GHashTable) copies = NULL;
-    int64_t waited = qm__now() - r->asked;
-    guint left = 0;
-
-    hear(r, nodes);
-    /* Private attributes, because the CIB gets none during a migration. */
-    (void) qm__cluster_get_told(QM_TOLD_DOCTOR, qm__deadline_in(HEARD), &copies,
-                                NULL);
-    QM_EACH_IN (cli_node, n, nodes) {
-        const char *copy =
-            copies != NULL ? g_hash_table_lookup(copies, n->name) : NULL;
-
-        if (n->answered)
-            continue;
-        if (copy != NULL &&
-            cli_round_take(copy, r->question, n->name, findings, &n->error))
-            n->answered = true;
-        else if (!n->heard && waited > HEARD)
-            fail(n, "its quickmigd does not answer: run "
-                    "quickmig doctor there");
-        else if (waited > ANSWER)
-            fail(n, "it timed out: run quickmig doctor there");
-        left += !n->answered;
-    }
-    return left;
+    n->error = g_strconcat(g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)
+                               ? "it has an older quickmig"
+                               : why->message,
+                           ": run quickmig doctor there", NULL);
 }
 
 GPtrArray *
-cli_round_end(cli_round *r, const cli_patient *p, GPtrArray *findings)
+cli_round_begin(const qm_op_context *ctx)
 {
-    GPtrArray *nodes = list_nodes(r, p);
+    GPtrArray *nodes = g_ptr_array_new_with_free_func(free_node);
+    g_autoptr(qm_status) status = NULL;
+    qm_node self;
 
-    for (guint i = 0; i < findings->len; i++)
-        found_by(findings->pdata[i], cli_self_name(p));
-    while (look(r, nodes, findings) > 0 && qm__now() - r->asked < 2 * ANSWER)
-        (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
-    g_clear_pointer(&r->peer, qm__peer_close);
-    g_free(r);
+    if (!qm__this_node(&self, NULL) ||
+        !qm__status_load(qm__op_deadline(ctx), &status, NULL))
+        return nodes; /* the checks say why */
+    QM_EACH (at, status->hosts) {
+        cli_node *n = g_new0(cli_node, 1);
+        g_autoptr(GError) why = NULL;
+
+        n->name = g_strdup(at->name);
+        g_ptr_array_add(nodes, n);
+        if (at->id != self.id && !at->online)
+            n->error = g_strdup("it is offline");
+        else if (at->id != self.id)
+            n->channel =
+                qm__remote_begin(ctx, &qm__remote_doctor, at->id, NULL, &why);
+        if (why != NULL)
+            fail(n, why);
+    }
     return nodes;
+}
+
+void
+cli_round_end(const qm_op_context *ctx, GPtrArray *nodes, const cli_patient *p,
+              GPtrArray *findings)
+{
+    QM_EACH_IN (cli_finding, f, findings)
+        found_by(f, cli_self_name(p));
+    QM_EACH_IN (cli_node, n, nodes) {
+        g_autoptr(GError) why = NULL;
+        g_auto(answer) a = {0};
+
+        if (n->channel != NULL &&
+            !qm__remote_end(ctx, &qm__remote_doctor, n->channel, &a, &why))
+            fail(n, why);
+        cli_round_take(a.findings, n->name, findings);
+    }
 }

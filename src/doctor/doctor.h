@@ -19,6 +19,7 @@
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
 #include "pacemaker/sbd.h"
+#include "ops/remote/remote.h"
 #include "rating/facts.h"
 
 typedef enum {
@@ -232,20 +233,20 @@ GPtrArray *cli_examine(const cli_patient *p, unsigned *ret_skipped);
 
 typedef struct {
     char *name;
-    uint32_t id;
-    char *error; /* why nothing, or not all, is known from there; NULL */
-    bool heard, answered;
+    char *error;         /* why nothing is known from there; NULL */
+    qm_channel *channel; /* while it is being asked */
 } cli_node;
 
-/* Asks all to look, while this one does. */
-typedef struct cli_round cli_round;
-cli_round *cli_round_begin(void);
-/* Waits for them, and adds what they have found.  GPtrArray of cli_node. */
-GPtrArray *cli_round_end(cli_round *round, const cli_patient *patient,
-                         GPtrArray *findings);
-/* The pure part: one node's answer.  False: it is none to this question. */
-bool cli_round_take(const char *text, uint64_t question, const char *node,
-                    GPtrArray *findings, char **ret_error);
+extern const qm_remote_op qm__remote_doctor;
+
+/* Asks the other nodes to examine themselves.  GPtrArray of cli_node. */
+GPtrArray *cli_round_begin(const qm_op_context *ctx);
+/* Waits for them, and adds their findings to those of this node. */
+void cli_round_end(const qm_op_context *ctx, GPtrArray *nodes,
+                   const cli_patient *patient, GPtrArray *findings);
+/* Adds one node's answer, which has five texts for each finding: its check,
+ * severity, subject, text and fix.  Pure. */
+void cli_round_take(char *const *answer, const char *node, GPtrArray *findings);
 
 /* --- the checks --- */
 

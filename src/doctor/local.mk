@@ -30,7 +30,5 @@ src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-vm.c \
 	src/doctor/doctor.c \
 	src/doctor/doctor.h \
-	src/doctor/finding-json.c \
-	src/doctor/finding-json.h \
 	src/doctor/finding.c \
 	$(NULL)

@@ -30,11 +30,10 @@ static const char *const kind_names[] = {
     [QM_MESSAGE_PROGRESS] = "progress", [QM_MESSAGE_CANCEL] = "cancel",
     [QM_MESSAGE_QUERY] = "query",       [QM_MESSAGE_PRECOPY] = "precopy",
     [QM_MESSAGE_ASK_TIME] = "ask-time", [QM_MESSAGE_TIME] = "time",
-    [QM_MESSAGE_CHANGED] = "changed",   [QM_MESSAGE_EXAMINE] = "examine",
-    [QM_MESSAGE_EXAMINES] = "examines", [QM_MESSAGE_VERIFY] = "verify",
+    [QM_MESSAGE_CHANGED] = "changed",   [QM_MESSAGE_VERIFY] = "verify",
     [QM_MESSAGE_VERIFIES] = "verifies", [QM_MESSAGE_MEASURE] = "measure",
     [QM_MESSAGE_MEASURED] = "measured", [QM_MESSAGE_FINISH] = "finish",
-    [QM_MESSAGE_TRY_POOL] = "try-pool", [QM_MESSAGE_LOSS] = "loss",
+    [QM_MESSAGE_LOSS] = "loss",
 };
 
 static const char *const side_names[] = {
@@ -186,9 +185,7 @@ static bool
 has_time(qm_message_kind kind)
 {
     return kind == QM_MESSAGE_ASK_TIME || kind == QM_MESSAGE_TIME ||
-           kind == QM_MESSAGE_EXAMINE || kind == QM_MESSAGE_EXAMINES ||
-           kind == QM_MESSAGE_VERIFY || kind == QM_MESSAGE_VERIFIES ||
-           kind == QM_MESSAGE_TRY_POOL;
+           kind == QM_MESSAGE_VERIFY || kind == QM_MESSAGE_VERIFIES;
 }
 
 char *

@@ -110,8 +110,6 @@ typedef enum {
                             see channel.h */
     QM_MESSAGE_ASK_TIME, /* anybody: what time is it?  time.question */
     QM_MESSAGE_TIME,     /* quickmigd: time */
-    QM_MESSAGE_EXAMINE,  /* anybody: look at your node; time.question */
-    QM_MESSAGE_EXAMINES, /* quickmigd: it does */
     QM_MESSAGE_CHANGED,  /* anybody: the vault of job.uuid is another one, and
                             Pacemaker did not do it */
     QM_MESSAGE_VERIFY,   /* anybody: job.target is to rehearse job.resource;
@@ -123,8 +121,6 @@ typedef enum {
                             job.text */
     QM_MESSAGE_FINISH,   /* destination: job.source is to commit or roll back an
                             interrupted direct migration of job.resource */
-    QM_MESSAGE_TRY_POOL, /* anybody: job.target is to try the vault pool
-                            job.resource; time.question */
     QM_MESSAGE_LOSS, /* quickmigd: its report of lost storage is not empty any
                         more */
     QM_MESSAGE_COUNT
@@ -141,7 +137,7 @@ typedef struct {
     uint32_t from; /* node id, as corosync says; set on receipt */
     qm_job job;
     qm_offer offer; /* OFFER, PRECOPY */
-    qm_time time;   /* ASK_TIME, TIME, EXAMINE(S), VERIFY, VERIFIES, TRY_POOL */
+    qm_time time;   /* ASK_TIME, TIME, VERIFY, VERIFIES */
 } qm_message;
 
 #define QM_MESSAGE_MAX 8192 /* bytes, encoded */

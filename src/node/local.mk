@@ -11,7 +11,6 @@ src_node_quickmigd_SOURCES = \
 	src/node/definitions.h \
 	src/node/libvirt-events.c \
 	src/node/libvirt-events.h \
-	src/node/examine.c \
 	src/node/idle-copies.c \
 	src/node/idle-copies.h \
 	src/node/main.c \
@@ -23,7 +22,6 @@ src_node_quickmigd_SOURCES = \
 	src/node/launcher.c \
 	src/node/moves.c \
 	src/node/node.h \
-	src/node/pool-trial.c \
 	src/node/roles.c \
 	src/node/roles.h \
 	src/node/runner.c \

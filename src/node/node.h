@@ -51,21 +51,6 @@ void qm__evacuation_count_failure(const char *resource);
 /* No further migration begins. */
 void qm__evacuate_end(void);
 
-/* --- examine.c: for quickmig doctor --all --- */
-
-/* What `quickmigd --examine` does. */
-int qm__examine_main(void);
-/* In the daemon: a message has come. */
-void
-qm__examine_handle(qm_peer *peer, uint32_t self, const qm_message *message);
-
-/* --- pool-trial.c: for quickmig pool add --- */
-
-/* What `quickmigd --try-pool` does. */
-int qm__pool_trial_main(void);
-/* In the daemon: a message has come. */
-void qm__pool_trial_handle(uint32_t self, const qm_message *message);
-
 /* --- firmware.c: UEFI variables and TPMs that guests have changed --- */
 
 /* What `quickmigd --firmware` does: stores those that are due. */

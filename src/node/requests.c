@@ -9,10 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "doctor/doctor.h"
 #include "node.h"
 #include "ops/definition/baseline-cpu.h"
 #include "ops/vm/console.h"
 #include "ops/vault/discard.h"
+#include "ops/vault/pool-add.h"
 #include "ops/vm/disks.h"
 #include "ops/data/move-disk.h"
 #include "ops/protect/convert.h"
@@ -67,6 +69,8 @@ static const qm_remote_op *const operations[] = {
     &qm__remote_snapshot,
     &qm__remote_restore_test,
     &qm__remote_erase,
+    &qm__remote_doctor,
+    &qm__remote_try_pool,
     NULL,
 };
 

@@ -6,12 +6,8 @@
 #include "pool-config.h"
 #include "vault/vault-pool.h"
 
-#define SET "quickmig-pools"
-
-static const char *const prefixes[] = {
-    [QM_POOL_ENTRY] = "quickmig-pool-",
-    [QM_POOL_TRIAL] = "quickmig-trial-",
-};
+#define SET    "quickmig-pools"
+#define PREFIX "quickmig-pool-"
 
 static void
 free_pool(gpointer data)
@@ -27,15 +23,14 @@ GPtrArray *
 qm__pools_of(const qm_cib *cib)
 {
     GPtrArray *pools = g_ptr_array_new_with_free_func(free_pool);
-    const char *prefix = prefixes[QM_POOL_ENTRY];
 
     QM_EACH (a, cib->properties) {
         qm_pool *pool;
 
-        if (!g_str_has_prefix(a->name, prefix))
+        if (!g_str_has_prefix(a->name, PREFIX))
             continue;
         pool = g_new(qm_pool, 1);
-        pool->name = g_strdup(a->name + strlen(prefix));
+        pool->name = g_strdup(a->name + strlen(PREFIX));
         pool->address = g_strdup(a->value);
         g_ptr_array_add(pools, pool);
     }
@@ -61,19 +56,10 @@ qm__pool_of_vault(const GPtrArray *pools, const char *address)
     return NULL;
 }
 
-char *
-qm__pool_get(const qm_cib *cib, qm_pool_property which, const char *name)
-{
-    g_autofree char *property = g_strconcat(prefixes[which], name, NULL);
-
-    return g_strdup(qm__cib_property(cib, property));
-}
-
 bool
-qm__pool_set(qm_pool_property which, const char *name, const char *address,
-             GError **error)
+qm__pool_set(const char *name, const char *address, GError **error)
 {
-    g_autofree char *property = g_strconcat(prefixes[which], name, NULL);
+    g_autofree char *property = g_strconcat(PREFIX, name, NULL);
     g_autofree char *id = g_strconcat(SET "-", property, NULL), *xml = NULL;
 
     if (address == NULL)

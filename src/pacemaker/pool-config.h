@@ -14,11 +14,6 @@ typedef struct {
     char *address;
 } qm_pool;
 
-typedef enum {
-    QM_POOL_ENTRY, /* a pool */
-    QM_POOL_TRIAL, /* the trial vault of a pool that is being added */
-} qm_pool_property;
-
 /* GPtrArray of qm_pool, in the order in which they were added. */
 GPtrArray *qm__pools_of(const qm_cib *cib);
 /* NULL: there is none of this name. */
@@ -26,10 +21,7 @@ const qm_pool *qm__pool_named(const GPtrArray *pools, const char *name);
 /* The pool of the vault at @address; NULL: it is in none. */
 const qm_pool *qm__pool_of_vault(const GPtrArray *pools, const char *address);
 
-/* The caller frees.  NULL: it is not set. */
-char *qm__pool_get(const qm_cib *cib, qm_pool_property which, const char *name);
 /* @address NULL removes it. */
-bool qm__pool_set(qm_pool_property which, const char *name, const char *address,
-                  GError **error);
+bool qm__pool_set(const char *name, const char *address, GError **error);
 
 #endif

@@ -200,7 +200,7 @@ names_silent_nodes() {
     lab_wait_until 20 _has_no_daemon n3 || die "quickmigd does not end"
     out=$(on n1 quickmig doctor --all --json 2>/dev/null) || true
     is "$out" '[.nodes[] | select(.error != null)] | length == 1 and
-        .[0].node == "n3" and (.[0].error | test("does not run there"))'
+        .[0].node == "n3" and (.[0].error | test("does not run on it"))'
     on n3 quickmigd
 }
 

@@ -24,8 +24,6 @@ has_no_image() { # VM
 no_pools() {
     ends n1 0 quickmig pool list --json
     jq -e '.pools == []' <<<"$OUT" >/dev/null || die "$OUT"
-    OUT=$(on n1 cibadmin --query --scope crm_config)
-    is_false grep quickmig-trial <<<"$OUT" || die "a trial is left"
 }
 
 refusals() {

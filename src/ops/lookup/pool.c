@@ -389,5 +389,5 @@ qm__op_pool_remove(const qm_op_context *ctx, const char *name, GError **error)
                               "%s has its vault in pool %s: move that first, "
                               "with quickmig vault move %s",
                               vm->resource, name, vm->resource);
-    return qm__pool_set(QM_POOL_ENTRY, name, NULL, error);
+    return qm__pool_set(name, NULL, error);
 }

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include <unistd.h>
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "remote.h"
@@ -115,6 +116,7 @@ run(session *s, const qm_remote_op *op, GVariant *context, GVariant *packed)
     g_autoptr(GError) error = NULL;
 
     qm__info("running %s for another node", op->name);
+    (void) alarm(op->timeout_s);
     if (qm__fields_unpack(qm__context_fields, context, &s->ctx, &error) &&
         qm__fields_unpack(op->request, packed, request, &error))
         (void) op->run(&s->ctx, request, result, &error);

@@ -97,15 +97,17 @@ take_result(const qm_remote_op *op, GVariant *done, void *ret, GError **error)
     return *message == '\0';
 }
 
-/* NULL: the connection broke. */
+/* NULL: the connection broke, or the time is up. */
 static GVariant *
 await_result(const qm_op_context *ctx, const qm_remote_op *op,
              qm_channel *channel)
 {
     bool console = op->flags & QM_REMOTE_CONSOLE;
+    int64_t deadline =
+        op->timeout_s != 0 ? qm__deadline_in(op->timeout_s * QM_S) : INT64_MAX;
     int cancels = 0;
 
-    while (!qm__channel_lost(channel)) {
+    while (!qm__channel_lost(channel) && !qm__passed(deadline)) {
         g_autoptr(GVariant) message =
             qm__channel_receive(channel, console ? CONSOLE_WAIT_MS : WAIT_MS);
         GVariant *done = qm__remote_value(message, "done", "(a{sv}biay)");
@@ -120,6 +122,33 @@ await_result(const qm_op_context *ctx, const qm_remote_op *op,
                             g_variant_new_boolean(cancels++));
     }
     return NULL;
+}
+
+qm_channel *
+qm__remote_begin(const qm_op_context *ctx, const qm_remote_op *op,
+                 uint32_t node, const void *request, GError **error)
+{
+    int64_t deadline =
+        MAX(qm__op_deadline(ctx), qm__deadline_in(CONNECT_WITHIN));
+    qm_channel *channel;
+
+    if (!qm__channel_call(node, deadline, &channel, error))
+        return NULL;
+    qm__remote_send(channel, "run",
+                    g_variant_new("(s@a{sv}@a{sv})", op->name,
+                                  qm__fields_pack(qm__context_fields, ctx),
+                                  qm__fields_pack(op->request, request)));
+    return channel;
+}
+
+bool
+qm__remote_end(const qm_op_context *ctx, const qm_remote_op *op,
+               qm_channel *channel, void *ret, GError **error)
+{
+    g_autoptr(GVariant) done = await_result(ctx, op, channel);
+
+    return done != NULL ? take_result(op, done, ret, error)
+                        : qm__fail(error, QM_ERROR_LOST, "it does not answer");
 }
 
 /* The node may be dead, and recovery must not depend on it.  Every operation
@@ -140,18 +169,13 @@ static bool
 call(const qm_op_context *ctx, const qm_remote_op *op, const qm_node *node,
      const void *request, void *ret, GError **error)
 {
-    int64_t deadline =
-        MAX(qm__op_deadline(ctx), qm__deadline_in(CONNECT_WITHIN));
-    g_autoptr(qm_channel) channel = NULL;
-    g_autoptr(GVariant) done = NULL;
     g_autoptr(GError) why = NULL;
+    g_autoptr(qm_channel) channel =
+        qm__remote_begin(ctx, op, node->id, request, &why);
+    g_autoptr(GVariant) done = NULL;
 
-    if (!qm__channel_call(node->id, deadline, &channel, &why))
+    if (channel == NULL)
         return run_instead(ctx, op, node, why, request, ret, error);
-    qm__remote_send(channel, "run",
-                    g_variant_new("(s@a{sv}@a{sv})", op->name,
-                                  qm__fields_pack(qm__context_fields, ctx),
-                                  qm__fields_pack(op->request, request)));
     done = await_result(ctx, op, channel);
     if (done != NULL)
         return take_result(op, done, ret, error);

@@ -29,7 +29,8 @@ typedef struct {
                 GError **error);
     const qm_field *request, *result;
     size_t request_size, result_size;
-    unsigned flags; /* qm_remote_flag */
+    unsigned flags;     /* qm_remote_flag */
+    unsigned timeout_s; /* its process is killed after that; 0: never */
 } qm_remote_op;
 
 /* Lets g_auto() clear the result of @op by its table. */
@@ -51,6 +52,15 @@ qm__remote_run(const qm_op_context *ctx, const qm_remote_op *op, const char *vm,
 bool qm__remote_run_on(const qm_op_context *ctx, const qm_remote_op *op,
                        const char *node, const void *request, void *ret,
                        GError **error);
+/* For what only @node can answer, which is not this one.  Several nodes can
+ * work between the two steps.  NULL: it was not asked. */
+qm_channel *
+qm__remote_begin(const qm_op_context *ctx, const qm_remote_op *op,
+                 uint32_t node, const void *request, GError **error);
+/* @ret is zeroed.  LOST: no answer.  UNSUPPORTED: the node has an
+ * older release. */
+bool qm__remote_end(const qm_op_context *ctx, const qm_remote_op *op,
+                    qm_channel *channel, void *ret, GError **error);
 /* The only node on which Pacemaker has @resource; NULL: none, or unknown.  The
  * caller frees. */
 char *qm__active_node(const qm_op_context *ctx, const char *resource);

@@ -8,11 +8,8 @@
  *    from then on.  Otherwise locking does not work between the nodes;
  * 2. after this node has let it go.  Each must succeed, and this node must read
  *    what each has written.  Otherwise the storage is not shared.
- *
- * The request is a message, so the trial vault's address is in the CIB.
  */
 #include "config.h"
-#include <inttypes.h>
 #include <poll.h>
 #include <string.h>
 #include <uuid/uuid.h>
@@ -30,16 +27,17 @@
 
 #define NAME_PATTERN "^[A-Za-z0-9][A-Za-z0-9_.-]{0,31}$"
 #define TRIAL        ".trial-"
-#define ATTRIBUTE    "quickmig-trial-"
-#define WRITTEN      "written"
-#define LOCKED_OUT   "locked out"
 #define LOCK_TIME    (300 * QM_MS)
 #define DAEMON_TIME  (60 * QM_S)
-#define ANSWER_TIME  (60 * QM_S)
-#define ASK_AGAIN    (5 * QM_S)
+#define RELEASE_TIME (60 * QM_S)
 #define POLL_MS      200
 
 /* --- on each node -------------------------------------------------------- */
+
+typedef struct {
+    const char *vault;
+    uint64_t question; /* to be written */
+} trial_request;
 
 static bool
 anybody_may(const qm_record *record, void *opaque, GError **error)
@@ -65,63 +63,41 @@ is_locked_out(const GError *why)
 }
 
 static bool
-write_trial(const qm_op_context *ctx, const char *name, uint32_t node_id,
-            uint64_t question, GError **error)
+write_trial(const qm_op_context *ctx, const void *in, void *unused,
+            GError **error)
 {
-    g_autoptr(qm_vm_ref) ref = qm__vm_ref_new(NULL, NULL, NULL);
+    const trial_request *request = in;
+    g_autoptr(qm_vm_ref) ref = qm__vm_ref_new(NULL, request->vault, NULL);
     g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(qm_cib) cib = NULL;
     qm_record record;
+    qm_node self;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
-        return false;
-    ref->vault = qm__pool_get(cib, QM_POOL_TRIAL, name);
-    if (ref->vault == NULL)
-        return qm__refuse(error, "its CIB has no such pool");
-    if (!qm__vm_ref_open(ctx, ref, (uint16_t) node_id, &vault, error))
-        return false;
     /* A file lock is waited for; other storage needs the time to answer. */
-    if (!qm_vault_acquire(vault, anybody_may, NULL,
-                          g_path_is_absolute(ref->vault)
-                              ? qm__deadline_in(LOCK_TIME)
-                              : qm__op_deadline(ctx),
-                          &record, error))
-        return false;
-    return sign(vault, node_id, question, error);
+    return qm__this_node(&self, error) &&
+           qm__vm_ref_open(ctx, ref, (uint16_t) self.id, &vault, error) &&
+           qm_vault_acquire(vault, anybody_may, NULL,
+                            g_path_is_absolute(ref->vault)
+                                ? qm__deadline_in(LOCK_TIME)
+                                : qm__op_deadline(ctx),
+                            &record, error) &&
+           sign(vault, self.id, request->question, error);
 }
 
-bool
-qm__pool_try(const qm_op_context *ctx, const char *name, uint64_t question,
-             GError **error)
-{
-    g_autofree char *attribute = g_strconcat(ATTRIBUTE, name, NULL);
-    g_autoptr(qm_cluster) cluster = NULL;
-    g_autofree char *answer = NULL, *ascii = NULL;
-    g_autoptr(GError) why = NULL;
-
-    if (!g_regex_match_simple(NAME_PATTERN, name, 0, 0))
-        return qm__refuse(error, "that is no name of a pool");
-    if (!qm__cluster_open(qm__op_deadline(ctx), &cluster, error))
-        return false;
-    (void) write_trial(ctx, name, qm__cluster_self(cluster)->id, question,
-                       &why);
-    ascii = g_str_to_ascii(why == NULL          ? WRITTEN
-                           : is_locked_out(why) ? LOCKED_OUT
-                                                : why->message,
-                           "C");
-    answer = g_strdup_printf("%" PRIu64 ":%s", question, ascii);
-    return qm__cluster_share(cluster, attribute, answer, false,
-                             qm__op_deadline(ctx), error);
-}
+const qm_remote_op qm__remote_try_pool = {
+    .name = "try-pool",
+    .run = write_trial,
+    .request = QM_FIELDS(QM_FIELD(TEXT, trial_request, vault),
+                         QM_FIELD(PLAIN, trial_request, question)),
+    .result = (const qm_field[]){{0}},
+    .request_size = sizeof(trial_request),
+    .timeout_s = 60,
+};
 
 /* --- on the node that adds it -------------------------------------------- */
 
 typedef struct {
     char *name;
     uint32_t id;
-    uint64_t question; /* the last one that it was asked */
-    int64_t asked;
-    char *answer; /* to that; NULL: none yet */
 } witness;
 
 typedef struct {
@@ -146,7 +122,6 @@ static void
 clear_witness(gpointer data)
 {
     g_free(((witness *) data)->name);
-    g_free(((witness *) data)->answer);
 }
 
 static bool
@@ -224,82 +199,23 @@ find_witnesses(trial *t, GError **error)
     return true;
 }
 
-static void
-ask(const trial *t, witness *w)
-{
-    qm_message m = {.kind = QM_MESSAGE_TRY_POOL,
-                    .job.target = w->id,
-                    .time.question = w->question};
-
-    if (w->answer != NULL ||
-        (w->asked != 0 && !qm__passed(w->asked + ASK_AGAIN)))
-        return;
-    w->asked = qm__now();
-    g_strlcpy(m.job.resource, t->request->name, sizeof m.job.resource);
-    qm__peer_send(t->peer, &m);
-}
-
-static void
-new_question(witness *w)
-{
-    w->question = MAX(w->question + 1, (uint64_t) g_get_real_time());
-    w->asked = 0;
-    g_clear_pointer(&w->answer, g_free);
-}
-
-static void
-take_answer(witness *w, const char *text)
-{
-    char *rest;
-
-    if (w->answer == NULL && text != NULL &&
-        g_ascii_strtoull(text, &rest, 10) == w->question && *rest == ':')
-        w->answer = g_strdup(rest + 1);
-}
-
-/* @insist: the nodes lock each other out, too, so those are asked again. */
+/* @ret_written false: it was locked out. */
 static bool
-run_round(const trial *t, bool insist, GError **error)
+ask(const trial *t, const witness *w, uint64_t question, bool *ret_written,
+    GError **error)
 {
-    g_autofree char *attribute = g_strconcat(ATTRIBUTE, t->request->name, NULL);
-    int64_t until = qm__deadline_in(ANSWER_TIME);
-    const witness *open = NULL;
-    bool locked = false;
+    const qm_remote_op *op = &qm__remote_try_pool;
+    g_autoptr(GError) why = NULL;
+    g_autoptr(qm_channel) channel = qm__remote_begin(
+        t->ctx, op, w->id, &(trial_request){t->ref->vault, question}, &why);
 
-    QM_EACH_ITEM (witness, w, t->witnesses)
-        new_question(w);
-    do {
-        g_autoptr(GHashTable) answers = NULL;
-
-        QM_EACH_ITEM (witness, w, t->witnesses)
-            ask(t, w);
-        if (!keep_waiting(t, error) ||
-            !qm__cluster_get_told(attribute, qm__op_deadline(t->ctx), &answers,
-                                  error))
-            return false;
-        open = NULL;
-        QM_EACH_ITEM (witness, w, t->witnesses) {
-            take_answer(w, g_hash_table_lookup(answers, w->name));
-            if (insist && g_strcmp0(w->answer, LOCKED_OUT) == 0) {
-                locked = true;
-                new_question(w);
-            }
-            if (w->answer == NULL)
-                open = w;
-            else if (strcmp(w->answer, WRITTEN) != 0 &&
-                     strcmp(w->answer, LOCKED_OUT) != 0)
-                return qm__refuse(error,
-                                  "%s cannot use the test vault that %s has "
-                                  "created there: %s",
-                                  w->name, t->self.name, w->answer);
-        }
-    } while (open != NULL && !qm__passed(until));
-    return open == NULL ||
+    *ret_written =
+        channel != NULL && qm__remote_end(t->ctx, op, channel, NULL, &why);
+    return *ret_written || is_locked_out(why) ||
            qm__refuse(error,
-                      locked ? "%s does not get a lock that was released"
-                             : "%s does not answer: its quickmigd or the "
-                               "storage hangs there",
-                      open->name);
+                      "%s cannot use the test vault that %s has created there: "
+                      "%s",
+                      w->name, t->self.name, why->message);
 }
 
 static bool
@@ -313,12 +229,15 @@ check_exclusion(const trial *t, GError **error)
     if (!qm__vm_ref_open(t->ctx, t->ref, (uint16_t) t->self.id, &vault,
                          error) ||
         !qm_vault_acquire(vault, anybody_may, NULL, qm__op_deadline(t->ctx),
-                          &record, error) ||
-        !run_round(t, false, error))
+                          &record, error))
         return false;
-    QM_EACH_ITEM (witness, w, t->witnesses)
-        if (strcmp(w->answer, WRITTEN) == 0)
-            writer = w->name;
+    QM_EACH_ITEM (witness, w, t->witnesses) {
+        bool written;
+
+        if (!ask(t, w, 0, &written, error))
+            return false;
+        writer = written ? w->name : writer;
+    }
     qm__vault_set_deadline(vault, qm__op_deadline(t->ctx));
     if (sign(vault, t->self.id, 0, &why))
         return writer == NULL ||
@@ -332,18 +251,39 @@ check_exclusion(const trial *t, GError **error)
 }
 
 static bool
+await_write(const trial *t, const witness *w, uint64_t question, GError **error)
+{
+    int64_t until = qm__deadline_in(RELEASE_TIME);
+    bool written;
+
+    while (ask(t, w, question, &written, error)) {
+        if (written)
+            return true;
+        if (qm__passed(until))
+            return qm__refuse(error, "%s does not get a lock that was released",
+                              w->name);
+        if (!keep_waiting(t, error))
+            break;
+    }
+    return false;
+}
+
+static bool
 check_sharing(const trial *t, GError **error)
 {
+    uint64_t question = (uint64_t) g_get_real_time();
     g_autoptr(qm_vault) vault = NULL;
 
-    if (!run_round(t, true, error) ||
-        !qm__vm_ref_open(t->ctx, t->ref, 0, &vault, error))
+    QM_EACH_ITEM (witness, w, t->witnesses)
+        if (!await_write(t, w, question, error))
+            return false;
+    if (!qm__vm_ref_open(t->ctx, t->ref, 0, &vault, error))
         return false;
     QM_EACH_ITEM (witness, w, t->witnesses) {
         qm_history entry;
 
         if (!qm__vault_history_at(vault, w->id, &entry) ||
-            entry.bytes != w->question)
+            entry.bytes != question)
             return qm__refuse(error,
                               "%s does not see what %s has written there",
                               t->self.name, w->name);
@@ -384,8 +324,7 @@ create_trial(trial *t, const qm_vault_params *pool, GError **error)
     uuid_generate(uuid);
     return qm__vault_make(&params, qm__op_deadline(t->ctx), error) &&
            qm_vault_format(&params, uuid, name, "<domain/>", false,
-                           qm__op_deadline(t->ctx), error) &&
-           qm__pool_set(QM_POOL_TRIAL, t->request->name, address, error);
+                           qm__op_deadline(t->ctx), error);
 }
 
 static bool
@@ -398,8 +337,7 @@ prove(trial *t, const qm_vault_params *pool, GError **error)
     qm__op_progress(t->ctx, "Testing the pool from every node");
     ok = create_trial(t, pool, error) && check_exclusion(t, error) &&
          check_sharing(t, error);
-    if (!qm__pool_set(QM_POOL_TRIAL, t->request->name, NULL, &why) ||
-        !remove_trials(t, pool, &why))
+    if (!remove_trials(t, pool, &why))
         qm__op_warn(t->ctx, "cannot remove the test vault: %s", why->message);
     return ok;
 }
@@ -442,7 +380,7 @@ add(trial *t, GError **error)
         return false;
     if (g_path_is_absolute(address))
         qm__weak_warn(t->ctx, "a VM", "<domain/>", address);
-    return qm__pool_set(QM_POOL_ENTRY, t->request->name, address, error);
+    return qm__pool_set(t->request->name, address, error);
 }
 
 bool

@@ -6,7 +6,7 @@
 /*
  * Adds a vault pool, after all nodes have tried a vault in it.
  */
-#include "ops/op.h"
+#include "ops/remote/remote.h"
 
 typedef struct {
     const char *name;
@@ -28,9 +28,7 @@ qm__op_pool_add(const qm_op_context *ctx, const qm_pool_add_request *request,
 void qm__pool_add_result_clear(qm_pool_add_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_pool_add_result, qm__pool_add_result_clear)
 
-/* Another node's part: tries once to write to the trial vault that the CIB has
- * for pool @name, and publishes the outcome as the answer to @question. */
-bool qm__pool_try(const qm_op_context *ctx, const char *name, uint64_t question,
-                  GError **error);
+/* Another node's part: tries once to write to a trial vault. */
+extern const qm_remote_op qm__remote_try_pool;
 
 #endif

@@ -24,7 +24,6 @@
 #include "cib-model.h"
 
 #define QM_TOLD_FACTS      "quickmig-facts"
-#define QM_TOLD_DOCTOR     "quickmig-doctor-now" /* private */
 #define QM_TOLD_INITIATOR  "quickmig-initiator"
 #define QM_TOLD_ELIGIBLE   "quickmig-eligible-"
 #define QM_TOLD_REASON     "quickmig-reason-"
