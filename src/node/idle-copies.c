@@ -3,18 +3,16 @@
 /*
  * Looks after the working copies of VMs that are off
  * (engine/action/idle-copy.h): stores their edits, removes those that have lost
- * their right, and defines the VMs that no other node holds.  The work is done
- * in a child, which may hang.
+ * their right, and defines the VMs that no other node holds.  The work is a
+ * task, because it may hang.
  */
 #include "config.h"
 #include <sys/stat.h>
 #include <uuid/uuid.h>
-#include <sys/wait.h>
-#include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 #include "idle-copies.h"
+#include "base/daemon.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "engine/data/data-job.h"
@@ -154,9 +152,7 @@ sweep(GArray *orphans)
                 g_array_remove_index(orphans, k);
         if (qm__idle_exists(uuid))
             tend(&ctx, ref, uuid, qm__cib_is_stopped(cib, r));
-        else if (qm__cib_is_stopped(cib, r) &&
-                 qm__cib_bool(qm__cib_meta(cib, r, "is-managed"), true) &&
-                 !qm__cib_flag(cib, "maintenance-mode", false))
+        else if (qm__cib_is_stopped(cib, r) && qm__cib_is_managed(cib, r))
             adopt(&ctx, ref, uuid, told, self.name);
     }
 }
@@ -186,10 +182,9 @@ void
 qm__idle_copies_poll(virConnectPtr conn)
 {
     static int64_t due;
-    static pid_t child;
     g_autoptr(GArray) copies = NULL;
 
-    if (child > 0 && waitpid(child, NULL, WNOHANG) == 0)
+    if (qm__task_is_running(QM_TASK_IDLE_COPIES, ""))
         return;
     copies = list_copies();
     for (guint i = 0; i < copies->len; i++) {
@@ -202,18 +197,27 @@ qm__idle_copies_poll(virConnectPtr conn)
     if (due > qm__now())
         return;
     due = qm__deadline_in(SWEEP_EVERY);
-    if ((child = fork()) != 0)
-        return;
-    (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
-    sweep(copies);
+    (void) qm__task_start(QM_TASK_IDLE_COPIES, "", NULL); /* it logs */
+}
+
+/* One that began too late for qm__idle_copies_end() must define no VM. */
+bool
+qm__task_idle_copies(const char *subject, GError **error)
+{
+    g_autoptr(GArray) copies = list_copies();
+
+    if (qm__daemon_runs())
+        sweep(copies);
     discard(copies);
-    _exit(EXIT_SUCCESS);
+    return true;
 }
 
 void
 qm__idle_copies_end(void)
 {
-    g_autoptr(GArray) copies = list_copies();
+    g_autoptr(GArray) copies = NULL;
 
+    qm__task_kill(QM_TASK_IDLE_COPIES, "");
+    copies = list_copies();
     discard(copies);
 }

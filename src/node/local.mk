@@ -86,6 +86,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/survey-spread.c \
 	src/node/survey.c \
 	src/node/survey.h \
+	src/node/task.c \
+	src/node/task.h \
 	src/node/watch.c \
 	src/node/worker.c \
 	$(NULL)

@@ -11,6 +11,7 @@
 #include "engine/local.h"
 #include "hints/peer.h"
 #include "roles.h"
+#include "task.h"
 
 /* --- worker.c: a process of its own for one side of one move --- */
 
@@ -74,11 +75,17 @@ int qm__launcher_main(void);
 /* What `quickmigd --watch` does, until its standard input is closed.  SIGUSR1:
  * at once. */
 int qm__watch_main(void);
+/* Runs a resource's monitor ahead of its time. */
+qm_task_function qm__task_monitor;
+/* The same for a UUID, after killing the guest if another node has reserved one
+ * of its disks. */
+qm_task_function qm__task_end_reserved;
 
 /* --- stale-guests.c: in that process --- */
 
 /* For each VM that runs here, at every look. */
-void qm__stale_guest_check(const qm_local *vm);
+void qm__stale_guest_check(const qm_local *vm, const char *uuid);
+qm_task_function qm__task_end_rbd;
 
 /* --- storage.c: in that process --- */
 

@@ -4,9 +4,6 @@
  * Publishes what the monitors have found out about the guests on this node.
  */
 #include "config.h"
-#include <signal.h>
-#include <stdlib.h>
-#include <unistd.h>
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "virt/health.h"
@@ -45,11 +42,17 @@ set_report(const char *entries, int64_t deadline)
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(GError) why = NULL;
 
-    (void) signal(SIGCHLD, SIG_DFL);
     if (!qm__cluster_open(deadline, &cluster, &why) ||
         !qm__cluster_share(cluster, QM_ATTRIBUTE_HEALTH, report, false,
                            deadline, &why))
         qm__info("cannot publish the guests' health: %s", why->message);
+}
+
+bool
+qm__task_health(const char *entries, GError **error)
+{
+    set_report(entries, qm__deadline_in(CALL));
+    return true;
 }
 
 /* A report without entries may expire. */
@@ -59,13 +62,11 @@ qm__health_publish(const char *entries)
     if (g_strcmp0(entries, published) == 0 &&
         (*entries == '\0' || !qm__passed(refresh_at)))
         return;
+    if (!qm__task_start(QM_TASK_HEALTH, entries, NULL))
+        return;
     refresh_at = qm__deadline_in(QM_HEALTH_REFRESH_S * QM_S);
     g_free(published);
     published = g_strdup(entries);
-    if (fork() != 0)
-        return;
-    set_report(entries, qm__deadline_in(CALL));
-    _exit(EXIT_SUCCESS);
 }
 
 void

@@ -6,12 +6,13 @@
 /*
  * This node's health report; see virt/health-report.h.
  */
-#include "engine/local.h"
+#include "task.h"
 
 /* Adds a VM that runs here to the @entries of a report. */
 void qm__health_collect(GString *entries, const qm_local *vm);
-/* In a child process, if they have changed or are about to expire. */
+/* By a task, if they have changed or are about to expire. */
 void qm__health_publish(const char *entries);
+qm_task_function qm__task_health;
 /* When the daemon ends. */
 void qm__health_withdraw(void);
 

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The roles of quickmigd's processes.  doc/internals/architecture.md has a
- * picture.
+ * The roles of quickmigd's processes, and its tasks.
+ * doc/internals/architecture.md has a picture.
  */
 #include "config.h"
 #include <signal.h>
 #include "backups.h"
+#include "idle-copies.h"
 #include "node.h"
 #include "node/reconcile/reconcile.h"
 #include "node/reporter/reporter.h"
 #include "pacemaker/cib-copy.h"
+#include "publish-health.h"
 #include "rehearsals.h"
 #include "requests.h"
 
@@ -79,15 +81,24 @@ const qm_role_row qm__roles[QM_ROLE_COUNT] = {
                             .at_end = SIGKILL, .lifeline = true},
     [QM_ROLE_REHEARSE] = {"--rehearse", .run = qm__rehearse_main},
     [QM_ROLE_TASK] = {"--task", qm__task_main,
-                      .failure = "cannot start a task of the reconciler"},
-    [QM_ROLE_EVACUATE] =
-        {"--evacuate", qm__evacuate_main,
-         .failure = "cannot migrate the VMs whose network has no carrier"},
-    [QM_ROLE_BALANCE] = {"--balance", qm__balance_main,
-                         .failure = "cannot even out the nodes' load"},
+                      .failure = "cannot start a task"},
     [QM_ROLE_SPREAD] = {"--spread", .run = spread_main},
-    [QM_ROLE_WITNESS] = {"--witness", qm__witness_main,
-                         "cannot offer takeovers", .timeout_s = 120},
     [QM_ROLE_DEFINE] = {"--define", qm__define_main,
                         .failure = "cannot complete the VMs' resources"},
+};
+
+const qm_task_row qm__tasks[QM_TASK_COUNT] = {
+    [QM_TASK_CHECK] = {"check", qm__task_check, .timeout_s = 90},
+    [QM_TASK_MIGRATE] = {"migrate", .run = qm__task_migrate},
+    [QM_TASK_FINISH] = {"finish", .run = qm__task_finish},
+    [QM_TASK_EVACUATE] = {"evacuate", .run = qm__task_evacuate},
+    [QM_TASK_BALANCE] = {"balance", .run = qm__task_balance},
+    [QM_TASK_WITNESS] = {"witness", qm__task_witness, 120, .concurrent = true},
+    [QM_TASK_MONITOR] = {"monitor", qm__task_monitor, .concurrent = true},
+    [QM_TASK_END_RESERVED] = {"end-reserved", qm__task_end_reserved,
+                              .concurrent = true},
+    [QM_TASK_END_RBD] = {"end-rbd", qm__task_end_rbd, .concurrent = true},
+    [QM_TASK_HEALTH] = {"health", qm__task_health, .concurrent = true},
+    [QM_TASK_IDLE_COPIES] = {"idle-copies", qm__task_idle_copies,
+                             .timeout_s = 600},
 };

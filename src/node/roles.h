@@ -25,10 +25,7 @@ typedef enum {
     QM_ROLE_REHEARSALS,
     QM_ROLE_REHEARSE,
     QM_ROLE_TASK,
-    QM_ROLE_EVACUATE,
-    QM_ROLE_BALANCE,
     QM_ROLE_SPREAD,
-    QM_ROLE_WITNESS,
     QM_ROLE_DEFINE,
     QM_ROLE_COUNT
 } qm_role;
@@ -60,6 +57,7 @@ void qm__role_restart_timeout(void);
 
 typedef struct {
     const char *const *settings; /* of its environment: NAME, VALUE..., NULL */
+    const char *const *more_settings;
     const char *input;
     /* @code: its exit code; -1: it was killed. */
     void (*ended)(int code, void *opaque);

@@ -136,12 +136,9 @@ execute(process *p, char **environment, const int *fds, GError **error)
 }
 
 static GStrv
-environment_for(const qm_role_order *order)
+with_settings(GStrv environment, const char *const *settings)
 {
-    GStrv environment = g_get_environ();
-
-    for (const char *const *s = order->settings; s != NULL && *s != NULL;
-         s += 2)
+    for (const char *const *s = settings; s != NULL && *s != NULL; s += 2)
         if (s[1] != NULL)
             environment = g_environ_setenv(environment, s[0], s[1], TRUE);
     return environment;
@@ -166,7 +163,8 @@ static bool
 start(process *p, const qm_role_order *order, GError **error)
 {
     bool detached = qm__roles[p->role].limit == 0;
-    g_auto(GStrv) environment = environment_for(order);
+    g_auto(GStrv) environment = with_settings(
+        with_settings(g_get_environ(), order->settings), order->more_settings);
     g_auto(qm_fd) null = open("/dev/null", O_WRONLY | O_CLOEXEC);
     g_auto(qm_fd) input = null >= 0 ? open_input(p, order->input) : -1;
     const int fds[] = {input, detached ? null : STDOUT_FILENO,

@@ -7,7 +7,6 @@
  * move makes none, and storage that comes and goes is told now and then.
  */
 #include "config.h"
-#include <signal.h>
 #include "base/daemon.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
@@ -103,6 +102,5 @@ qm__storage_end(void)
 {
     if (now.told == NULL)
         return;
-    (void) signal(SIGCHLD, SIG_DFL);
     qm__attribute_withdraw(QM_ATTRIBUTE_STORAGE, qm__deadline_in(END));
 }

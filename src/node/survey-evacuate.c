@@ -116,7 +116,7 @@ survey_evacuate(const survey *s)
     else if (qm__store_key_file(path, file, &why))
         qm__migrations_request(QM_EVACUATION);
     else
-        qm__warning("%s: %s", qm__roles[QM_ROLE_EVACUATE].failure,
+        qm__warning("cannot migrate the VMs whose network has no carrier: %s",
                     why->message);
 }
 

@@ -14,10 +14,10 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib.h"
@@ -54,21 +54,17 @@ static volatile sig_atomic_t woken; /* by an event of libvirt's */
 /* --- one VM -------------------------------------------------------------- */
 
 /* As Pacemaker would; what it finds, Pacemaker's own monitor finds again. */
-static void
-run_monitor(const char *resource)
+bool
+qm__task_monitor(const char *resource, GError **error)
 {
     g_auto(GStrv) environment = NULL;
-    g_autoptr(GError) why = NULL;
 
     if (!qm__resource_environment(resource, qm__deadline_in(CALL), &environment,
-                                  &why)) {
-        qm__warning("%s: it has changed, and that waits for its next "
-                    "monitor: %s",
-                    resource, why->message);
-        return;
-    }
+                                  error))
+        return qm__fail_prefixed(
+            error, "it has changed, and that waits for its next monitor: ");
     if (environment == NULL)
-        return; /* protect creates the resource with its next wave */
+        return true; /* protect creates the resource with its next wave */
     environment =
         g_environ_setenv(environment, "OCF_RESOURCE_INSTANCE", resource, TRUE);
     environment = g_environ_setenv(environment, "OCF_RESKEY_CRM_meta_interval",
@@ -78,36 +74,24 @@ run_monitor(const char *resource)
     environment =
         g_environ_setenv(environment, QM_AGENT_UNSCHEDULED, "1", TRUE);
     (void) qm__agent_run("monitor", environment);
-}
-
-/* The cluster that has given this node up may not be there to be asked.  False:
- * that has to be tried again. */
-static bool
-end_stale(const char *resource, const uint8_t *uuid)
-{
-    g_autoptr(GError) why = NULL;
-
-    if (qm__reserved_end_stale(uuid, qm__deadline_in(LOOK), &why))
-        return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_CONFLICT))
-        return false;
-    qm__warning("%s: %s: QEMU killed", resource, why->message);
     return true;
 }
 
-/* In a child: one that hangs or dies takes nothing along. */
-static void
-look_closely(const char *resource, const uint8_t *uuid, bool taken)
+/* The cluster that has given this node up may not be there to be asked. */
+bool
+qm__task_end_reserved(const char *uuid, GError **error)
 {
-    pid_t child = fork();
+    g_auto(qm_local) vm = {0};
+    g_autoptr(GError) why = NULL;
 
-    if (child != 0)
-        return;
-    (void) signal(SIGCHLD, SIG_DFL);
-    (void) signal(SIGUSR1, SIG_DFL);
-    if (!taken || end_stale(resource, uuid))
-        run_monitor(resource);
-    _exit(EXIT_SUCCESS);
+    if (!qm__task_vm(uuid, &vm))
+        return true;
+    if (!qm__reserved_end_stale(vm.uuid, qm__deadline_in(LOOK), &why)) {
+        if (!g_error_matches(why, QM_ERROR, QM_ERROR_CONFLICT))
+            return true; /* the next look tries again */
+        qm__warning("%s: %s: QEMU killed", vm.resource, why->message);
+    }
+    return qm__task_monitor(vm.resource, error);
 }
 
 /* Does the domain differ from what its last monitor has recorded?  Before the
@@ -161,7 +145,7 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
         virDomainGetUUIDString(domain, id) != 0 ||
         !qm__local_find_vm(uuid, &note))
         return; /* not ours */
-    qm__stale_guest_check(&note);
+    qm__stale_guest_check(&note, id);
     if (note.resource != NULL && note.generation != 0) {
         if (gates) {
             qm__storage_look(&note);
@@ -171,10 +155,10 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
             g_hash_table_insert(known, g_strdup(id), g_new0(sighting, 1));
         /* A disk that another node has taken makes this guest a stale one. */
         if (!qm__reserved_hold(uuid, qm__deadline_in(LOOK), NULL))
-            look_closely(note.resource, uuid, true);
+            (void) qm__task_start(QM_TASK_END_RESERVED, id, NULL);
         else if (is_resume_due(&note, g_hash_table_lookup(known, id)) ||
                  is_due(domain, uuid, g_hash_table_lookup(known, id)))
-            look_closely(note.resource, uuid, false);
+            (void) qm__task_start(QM_TASK_MONITOR, note.resource, NULL);
     }
 }
 
@@ -220,7 +204,6 @@ qm__watch_main(void)
     virConnectPtr conn = NULL;
 
     (void) signal(SIGPIPE, SIG_IGN);
-    (void) signal(SIGCHLD, SIG_IGN); /* nobody waits for its children */
     (void) sigaction(SIGUSR1, &action, NULL);
     qm__virt_silence();
     /* Standard input is a pipe whose other end quickmigd has, as long as it

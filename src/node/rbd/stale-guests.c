@@ -5,31 +5,30 @@
  * rejects its writes, but it would keep answering on the network.
  */
 #include "config.h"
-#include <stdlib.h>
-#include <unistd.h>
 #include "base/log.h"
 #include "engine/fencing/rbd/rbd-note.h"
 #include "node/node.h"
 
 #define EVERY (5 * QM_S)
 
-/* In a child, because the vault may hang. */
-static G_GNUC_NORETURN void
-check(const qm_local *vm)
+bool
+qm__task_end_rbd(const char *uuid, GError **error)
 {
+    g_auto(qm_local) vm = {0};
     g_autoptr(GError) why = NULL;
     g_autofree char *owner = NULL;
 
-    if (!qm__rbd_end_stale(vm, qm__deadline_in(EVERY), &owner, &why))
-        qm__debug("%s: %s", vm->resource, why->message);
+    if (qm__task_vm(uuid, &vm) &&
+        !qm__rbd_end_stale(&vm, qm__deadline_in(EVERY), &owner, &why))
+        qm__debug("%s: %s", vm.resource, why->message);
     if (owner != NULL)
-        qm__warning("%s: %s has taken the VM over: QEMU killed", vm->resource,
+        qm__warning("%s: %s has taken the VM over: QEMU killed", vm.resource,
                     owner);
-    _exit(EXIT_SUCCESS);
+    return true;
 }
 
 void
-qm__stale_guest_check(const qm_local *vm)
+qm__stale_guest_check(const qm_local *vm, const char *uuid)
 {
     static GHashTable *due; /* resource to int64_t */
     int64_t *next;
@@ -47,6 +46,5 @@ qm__stale_guest_check(const qm_local *vm)
     if (!qm__passed(*next))
         return;
     *next = qm__deadline_in(EVERY);
-    if (fork() == 0)
-        check(vm);
+    (void) qm__task_start(QM_TASK_END_RBD, uuid, NULL); /* again soon */
 }

@@ -85,13 +85,13 @@ power_off(const qm_pass *p, qm_pass_vm *vm, GError **error)
 static bool
 migrate(const qm_pass *p, qm_pass_vm *vm, GError **error)
 {
-    return qm__task_start(QM_TASK_MIGRATE, vm, error);
+    return qm__pass_start_task(QM_TASK_MIGRATE, vm, error);
 }
 
 static bool
 finish(const qm_pass *p, qm_pass_vm *vm, GError **error)
 {
-    return qm__task_start(QM_TASK_FINISH, vm, error);
+    return qm__pass_start_task(QM_TASK_FINISH, vm, error);
 }
 
 static bool
@@ -139,7 +139,7 @@ start_checks(qm_pass *p)
             continue;
         left--;
         vm->view.memo.polled_at = p->node.now;
-        if (!qm__task_start(QM_TASK_CHECK, vm, &why))
+        if (!qm__pass_start_task(QM_TASK_CHECK, vm, &why))
             qm__warning("%s: cannot check its storage: %s", vm->view.resource,
                         why->message);
     }

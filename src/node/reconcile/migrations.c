@@ -2,19 +2,17 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * The migrations that a survey asks for: away from an uplink that has failed,
- * and to even out the nodes' load.  A pass starts a process for each request.
+ * and to even out the nodes' load.  A pass starts a task for each request.
  *
  * Invariant: no guest is restarted and no other resource is stopped.  Each
  * migration of an evacuation is simulated first, which holds only if they run
  * one at a time.
  */
 #include "config.h"
-#include <stdlib.h>
 #include <glib/gstdio.h>
 #include "base/daemon.h"
 #include "base/key-file.h"
 #include "base/log.h"
-#include "base/runtime.h"
 #include "node/node.h"
 #include "ops/placement/rebalance.h"
 #include "pass.h"
@@ -22,11 +20,11 @@
 
 static const struct {
     qm_migrations kind;
-    const char *file; /* exists until its process is started */
-    qm_role role;
+    const char *file; /* exists until its task is started */
+    qm_task task;
 } requests[] = {
-    {QM_EVACUATION, "evacuate", QM_ROLE_EVACUATE},
-    {QM_BALANCING, "balance", QM_ROLE_BALANCE},
+    {QM_EVACUATION, "evacuate", QM_TASK_EVACUATE},
+    {QM_BALANCING, "balance", QM_TASK_BALANCE},
 };
 
 void
@@ -37,8 +35,7 @@ qm__migrations_request(qm_migrations kind)
         g_autoptr(GError) why = NULL;
 
         if (requests[i].kind == kind && !qm__store_text(path, "", &why))
-            qm__warning("%s: %s", qm__roles[requests[i].role].failure,
-                        why->message);
+            qm__warning("cannot %s: %s", requests[i].file, why->message);
     }
     qm__reconcile_request();
 }
@@ -64,11 +61,11 @@ qm__migrations_take(unsigned kinds, bool start)
         g_autofree char *path = qm__memory_path("", requests[i].file);
 
         if ((kinds & requests[i].kind) && g_unlink(path) == 0 && start)
-            (void) qm__role_spawn(requests[i].role, NULL); /* it logs */
+            (void) qm__task_start(requests[i].task, "", NULL); /* it logs */
     }
 }
 
-/* --- their processes ----------------------------------------------------- */
+/* --- their tasks --------------------------------------------------------- */
 
 static void
 migrate(const qm_op_context *ctx, const char *vm, const char *node)
@@ -89,18 +86,15 @@ migrate(const qm_op_context *ctx, const char *vm, const char *node)
         qm__warning("%s: not migrated to %s: %s", vm, node, why->message);
 }
 
-int
-qm__evacuate_main(void)
+bool
+qm__task_evacuate(const char *subject, GError **error)
 {
     cli_options o = {
         .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
-    g_autofree char *path = qm__memory_path("", "evacuating");
     g_auto(GStrv) vms = qm__evacuation_vms();
-    g_autoptr(qm_lock) lock = NULL;
 
-    if (vms == NULL ||
-        !qm__lock_take(path, "the evacuation", qm__now(), &lock, NULL))
-        return EXIT_SUCCESS;  /* the next survey asks again */
+    if (vms == NULL)
+        return true;
     cli_connect_terminal(&o); /* so that SIGTERM cancels the migration */
     for (char **vm = vms; *vm != NULL; vm++) {
         g_auto(GStrv) nodes = qm__evacuation_destinations(*vm);
@@ -108,11 +102,9 @@ qm__evacuate_main(void)
         for (guint i = 0; nodes != NULL && nodes[i] != NULL; i++)
             migrate(&o.op, *vm, nodes[i]);
     }
-    if (qm__op_cancelled(&o.op))
-        return EXIT_FAILURE;
-    for (char **vm = vms; *vm != NULL; vm++)
+    for (char **vm = vms; *vm != NULL && !qm__op_cancelled(&o.op); vm++)
         qm__evacuation_count_failure(*vm);
-    return EXIT_SUCCESS;
+    return true;
 }
 
 static void
@@ -122,8 +114,8 @@ on_ended(void *opaque, const qm_move_result *result, const GError *error)
         qm__info("balance: %s", error->message);
 }
 
-int
-qm__balance_main(void)
+bool
+qm__task_balance(const char *subject, GError **error)
 {
     const qm_balance_request request = {.batch.each.ended = on_ended};
     cli_options o = {
@@ -132,8 +124,7 @@ qm__balance_main(void)
     g_autoptr(GError) why = NULL;
 
     cli_connect_terminal(&o); /* so that SIGTERM cancels the migrations */
-    if (qm__op_balance(&o.op, &request, &result, &why))
-        return EXIT_SUCCESS;
-    qm__info("balance: %s", why->message);
-    return EXIT_FAILURE;
+    if (!qm__op_balance(&o.op, &request, &result, &why))
+        qm__info("balance: %s", why->message);
+    return true;
 }

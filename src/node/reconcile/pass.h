@@ -8,6 +8,7 @@
  */
 #include "decide.h"
 #include "engine/outage/storage-wait.h"
+#include "node/task.h"
 #include "pacemaker/cib.h"
 
 #define QM_PASS_CALL   (20 * QM_S)
@@ -55,7 +56,7 @@ bool qm__loss_report_withdraw(int64_t deadline, GError **error);
 
 /* migrations.c; the values are sets of qm_migrations. */
 unsigned qm__migrations_requested(void);
-/* Removes those requests, and may @start their processes. */
+/* Removes those requests, and may @start their tasks. */
 void qm__migrations_take(unsigned kinds, bool start);
 
 /* host.c: the node's permanent attributes.  BUSY: a VM is migrating. */
@@ -67,11 +68,7 @@ void qm__pass_apply(qm_pass *p);
 /* Applies only what answers the loss reports of other nodes. */
 void qm__pass_witness(qm_pass *p);
 
-/* tasks.c: slow work, each in a process of its own, and one at a time for a VM.
- */
-typedef enum { QM_TASK_CHECK, QM_TASK_MIGRATE, QM_TASK_FINISH } qm_task;
-
-bool qm__task_is_running(qm_task task, const char *resource);
-bool qm__task_start(qm_task task, const qm_pass_vm *vm, GError **error);
+/* tasks.c */
+bool qm__pass_start_task(qm_task task, const qm_pass_vm *vm, GError **error);
 
 #endif

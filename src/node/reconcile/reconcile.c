@@ -106,10 +106,12 @@ qm__reconcile_main(void)
     return run_pass(qm__pass_apply);
 }
 
-int
-qm__witness_main(void)
+bool
+qm__task_witness(const char *subject, GError **error)
 {
-    return qm__loss_reports_exist() ? run_pass(qm__pass_witness) : 0;
+    if (qm__loss_reports_exist())
+        (void) run_pass(qm__pass_witness); /* it is repeated anyway */
+    return true;
 }
 
 void

@@ -6,7 +6,7 @@
 /*
  * Brings VMs back without an administrator; see doc/internals/reconciler.md.
  */
-#include <glib.h>
+#include "node/task.h"
 #include "pacemaker/model/cib-model.h"
 
 /* In the daemon.  A poll starts a pass if one is due. */
@@ -16,19 +16,17 @@ void qm__reconcile_end(void);
 /* `quickmigd --reconcile`.  Its exit code is the seconds until the next pass.
  */
 int qm__reconcile_main(void);
-/* `quickmigd --witness`: while the daemon does not run, tells a node that has
- * lost its storage whether this one reaches it. */
-int qm__witness_main(void);
-/* `quickmigd --task` */
-int qm__task_main(void);
+/* While the daemon does not run, tells a node that has lost its storage whether
+ * this one reaches it. */
+qm_task_function qm__task_witness;
+/* tasks.c */
+qm_task_function qm__task_check, qm__task_migrate, qm__task_finish;
 
 /* Migrations that a survey asks for; see migrations.c. */
 typedef enum { QM_EVACUATION = 1, QM_BALANCING = 2 } qm_migrations;
 
 void qm__migrations_request(qm_migrations kind);
-/* `quickmigd --evacuate` and `quickmigd --balance` */
-int qm__evacuate_main(void);
-int qm__balance_main(void);
+qm_task_function qm__task_evacuate, qm__task_balance;
 
 /* Adds the VMs whose start waits for storage to a health report. */
 void qm__reconcile_report_waiting(GString *entries);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * `quickmigd --task`: the reconciler's work that may take long or hang.
+ * The reconciler's tasks for one VM.
  */
 #include "config.h"
-#include <stdlib.h>
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/daemon.h"
@@ -22,9 +21,7 @@
 #include "reconcile.h"
 #include "terminal/terminal.h"
 
-#define PREFIX        "QM_TASK_" /* of its environment */
-#define PARAMETER     PREFIX "PARAMETER_"
-#define CHECK_LIMIT_S 90
+#define PARAMETER     "QM_TASK_PARAMETER_" /* in its environment */
 #define REACH_MS      40000
 #define STEADY        (3 * QM_S) /* between two looks at the disk files */
 #define MIGRATE_AGAIN (30 * QM_S)
@@ -61,8 +58,8 @@ check_takeover(const char *resource, qm_access *ret)
         qm__debug("%s: %s", resource, why->message);
 }
 
-static bool
-check(const char *resource, GError **error)
+bool
+qm__task_check(const char *resource, GError **error)
 {
     const qm_access last = qm__access_load(resource);
     g_auto(qm_local) note = {0};
@@ -71,7 +68,6 @@ check(const char *resource, GError **error)
     qm_access now = {0};
     bool same;
 
-    (void) alarm(CHECK_LIMIT_S);
     if (qm__local_find(resource, &vault, NULL) && vault != NULL &&
         qm__local_read(vault, &note, NULL) &&
         (qm__vm_started(note.uuid) != 0 || qm__guest_is_in_transit(&note)))
@@ -98,8 +94,8 @@ check(const char *resource, GError **error)
 }
 
 /* After a failure, the task's lock delays the next attempt. */
-static bool
-migrate(const char *resource, GError **error)
+bool
+qm__task_migrate(const char *resource, GError **error)
 {
     const qm_move_request request = {.vm = resource, .only_migrate = true};
     g_auto(qm_move_result) result = {0};
@@ -129,8 +125,8 @@ recover_worker(const char *resource, GError **error)
     return qm__engine_open(e, error) && qm__dead_worker_clean_up(e, error);
 }
 
-static bool
-finish(const char *resource, GError **error)
+bool
+qm__task_finish(const char *resource, GError **error)
 {
     qm__notice(
         "%s: recovering from an interrupted protect, vault move or migration",
@@ -140,60 +136,15 @@ finish(const char *resource, GError **error)
            recover_worker(resource, error);
 }
 
-static const struct {
-    const char *name;
-    bool (*run)(const char *resource, GError **error);
-} tasks[] = {
-    [QM_TASK_CHECK] = {".check", check},
-    [QM_TASK_MIGRATE] = {".migrate", migrate},
-    [QM_TASK_FINISH] = {".finish", finish},
-};
-
 bool
-qm__task_is_running(qm_task task, const char *resource)
-{
-    g_autofree char *path = qm__memory_path(resource, tasks[task].name);
-
-    return qm__lock_is_held(path);
-}
-
-bool
-qm__task_start(qm_task task, const qm_pass_vm *vm, GError **error)
+qm__pass_start_task(qm_task task, const qm_pass_vm *vm, GError **error)
 {
     const qm_params *params = qm__config_params(vm->config);
     const char *const settings[] = {
-        PREFIX "NAME",
-        tasks[task].name,
-        PREFIX "RESOURCE",
-        vm->view.resource,
-        PARAMETER "vault",
-        vm->wait != NULL ? vm->wait->vault : params->vault,
+        PARAMETER "vault", vm->wait != NULL ? vm->wait->vault : params->vault,
         PARAMETER "hypervisor",
-        vm->wait != NULL ? vm->wait->hypervisor : params->hypervisor,
-        NULL};
+        vm->wait != NULL ? vm->wait->hypervisor : params->hypervisor, NULL};
 
-    return qm__task_is_running(task, vm->view.resource) ||
-           qm__role_spawn(QM_ROLE_TASK,
-                          &(qm_role_order){.settings = settings}) != 0 ||
+    return qm__task_start(task, vm->view.resource, settings) ||
            qm__fail(error, QM_ERROR_IO, "no process could be started");
-}
-
-int
-qm__task_main(void)
-{
-    const char *resource = g_getenv(PREFIX "RESOURCE");
-
-    for (size_t i = 0; resource != NULL && i < G_N_ELEMENTS(tasks); i++) {
-        g_autofree char *path = qm__memory_path(resource, tasks[i].name);
-        g_autoptr(qm_lock) lock = NULL;
-        g_autoptr(GError) why = NULL;
-
-        if (!qm__same(tasks[i].name, g_getenv(PREFIX "NAME")))
-            continue;
-        if (qm__lock_take(path, "the same task", 0, &lock, &why) &&
-            tasks[i].run(resource, &why))
-            return EXIT_SUCCESS;
-        qm__warning("%s: %s", resource, why->message);
-    }
-    return EXIT_FAILURE;
 }

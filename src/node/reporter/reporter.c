@@ -249,7 +249,7 @@ start_witness(reporter *r)
         return;
     r->witness_at = qm__deadline_in(WITNESS_EVERY);
     if (!qm__daemon_runs()) /* a failure is retried */
-        (void) qm__role_spawn(QM_ROLE_WITNESS, NULL);
+        (void) qm__task_start(QM_TASK_WITNESS, "", NULL);
 }
 
 /* quickmigd stops and starts with its node's standby, which may be over before
