@@ -34,6 +34,12 @@ find(const qm_op_context *ctx, const char *vm, qm_vm_ref **ret, GError **error)
     if (!qm__vm_ref_find(ctx, vm, ret, error) ||
         !qm__vm_refs_all(ctx, &all, error))
         return false;
+    if ((*ret)->vault == NULL)
+        return qm__refuse(error,
+                          "resource %s has no vault, so there is only the "
+                          "resource to remove: crm configure delete %s, or pcs "
+                          "resource delete %s",
+                          (*ret)->resource, (*ret)->resource, (*ret)->resource);
     for (guint i = 0; (*ret)->resource == NULL && i < all->len; i++) {
         const qm_vm_ref *other = all->pdata[i];
         g_autoptr(qm_url) a = NULL, b = NULL;
