@@ -76,14 +76,21 @@ qm__mounts_parse(const char *text)
     return mounts;
 }
 
+/* Without a free descriptor, the last table stands in: an empty one would make
+ * a hung mount look local. */
 GPtrArray *
 qm__mounts_read(void)
 {
-    g_autofree char *text = NULL;
+    static GMutex mutex;
+    static char *last;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&mutex);
+    char *text;
 
-    return qm__mounts_parse(
-        g_file_get_contents("/proc/self/mountinfo", &text, NULL, NULL) ? text
-                                                                       : "");
+    if (g_file_get_contents("/proc/self/mountinfo", &text, NULL, NULL)) {
+        g_free(last);
+        last = text;
+    }
+    return qm__mounts_parse(last != NULL ? last : "");
 }
 
 /* "/" never matches: no process outlasts a root file system that hangs. */
