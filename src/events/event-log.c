@@ -24,9 +24,11 @@
 #define SLACK     500        /* lines too many before a rewrite */
 #define FILE_MAX  (32 << 20) /* while no reporter compacts it */
 #define LOCK_TIME QM_S
-#define RETRY     (60 * QM_S)
+#define RETRY     (5 * QM_S)
 
 typedef enum { EVENTS, RECEIVERS, OVERFLOW, FILES } log_file;
+
+static int64_t retry_at; /* of a rewrite that has failed; 0: none has */
 
 /* FILES: the directory. */
 static char *
@@ -235,7 +237,6 @@ rewrite(log_file which, const GPtrArray *log)
 GPtrArray *
 qm__ev_log_compact(void)
 {
-    static int64_t retry_at;
     g_autoptr(qm_lock) lock = lock_log();
     g_autofree char *overflow = path_of(OVERFLOW);
     bool whole;
@@ -243,13 +244,23 @@ qm__ev_log_compact(void)
     bool due =
         qm__ev_log_trim(log) || g_file_test(overflow, G_FILE_TEST_EXISTS);
 
-    if (!due || !whole || lock == NULL || !qm__passed(retry_at))
+    if (!qm__passed(retry_at))
         return log;
-    if (rewrite(RECEIVERS, log) && rewrite(EVENTS, log))
+    retry_at = 0;
+    if (!due)
+        return log;
+    if (whole && lock != NULL && rewrite(RECEIVERS, log) &&
+        rewrite(EVENTS, log))
         (void) unlink(overflow); /* there may be none */
     else
         retry_at = qm__deadline_in(RETRY);
     return log;
+}
+
+bool
+qm__ev_log_wants_retry(void)
+{
+    return retry_at != 0 && qm__passed(retry_at);
 }
 
 /* The line before may be torn, so this one also begins with a newline. */

@@ -29,6 +29,9 @@ bool qm__ev_log_trim(GPtrArray *log);
 int64_t qm__ev_log_complete_since(const GPtrArray *log);
 /* Loads it, and rewrites the files if that is due. */
 GPtrArray *qm__ev_log_compact(void);
+/* Whether that has failed, and should be called again although nothing has
+ * changed. */
+bool qm__ev_log_wants_retry(void);
 /* A non-blocking descriptor that is readable after a change; or -1. */
 int qm__ev_log_watch(void);
 

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include "base/cause.h"
 #include "crash-loop.h"
@@ -68,9 +69,9 @@ qm__engine_record_blind_stop(qm_engine *e, uint64_t generation)
 }
 
 static bool
-was_stopped_blind(const qm_engine *e, const qm_record *before)
+was_stopped_blind(const qm_engine *e, uint64_t generation)
 {
-    g_autofree char *detail = blind_stop_detail(before->generation);
+    g_autofree char *detail = blind_stop_detail(generation);
     g_autoptr(GPtrArray) log = qm__ev_log_load();
 
     QM_EACH_IN (const qm_ev, ev, log)
@@ -93,7 +94,8 @@ outage_of(qm_engine *e, const qm_record *before, const qm_decision *d)
 
     if ((!e->scheduled && !e->migration.precopy) || !had_memory(before) ||
         (!boot && d->next.state != QM_STATE_OFF) ||
-        is_failed_boot(e, before, d) || was_stopped_blind(e, before))
+        is_failed_boot(e, before, d) ||
+        was_stopped_blind(e, before->generation))
         return QM_EV_UNKNOWN;
     if (!has_run(before) ||
         qm_lifecycle_owner(before, qm__cluster_self(e->cluster), false) !=
@@ -150,11 +152,24 @@ repeat_outage(const qm_engine *e, const qm_record *off)
         post_outage(e, QM_EV_VM_CRASHED, off->owner.name, off);
 }
 
+/* The same for the node that booted @running after a failover. */
+static void
+repeat_failover(const qm_engine *e, const qm_record *running)
+{
+    char node[QM_CAUSE_MAX];
+
+    if (sscanf(running->cause, "booted: owner lost (%[^)])", node) == 1 &&
+        !was_stopped_blind(e, running->generation - 1))
+        post_outage(e, QM_EV_VM_LOST, node, running);
+}
+
 void
 qm__engine_record_end(qm_engine *e, const qm_record *before, qm_ev_type outage)
 {
     if (e->scheduled && before->state == QM_STATE_OFF)
         repeat_outage(e, before);
+    if (outage == QM_EV_VM_LOST && before->state == QM_STATE_RUNNING)
+        repeat_failover(e, before);
     if (outage == QM_EV_VM_LOST)
         e->start.failed_over =
             has_run(before) &&

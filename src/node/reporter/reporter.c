@@ -273,7 +273,7 @@ serve(reporter *r)
 
     qm__replica_reload(&r->replica);
     while (read_cib(r) && qm__mesh_dispatch(r->replica.mesh)) {
-        if (qm__inotify_drain(fds[0].fd)) {
+        if (qm__inotify_drain(fds[0].fd) || qm__ev_log_wants_retry()) {
             qm__replica_reload(&r->replica);
             r->changed = true;
         }
