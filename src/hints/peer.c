@@ -132,9 +132,10 @@ join(const char *group, qm_peer *p, cpg_handle_t *ret_handle)
         return rc;
     set_name(&name, group);
     rc = cpg_context_set(*ret_handle, p);
-    for (int i = 0; rc == CS_OK && i < JOIN_TRIES; i++) {
+    for (int i = 1; rc == CS_OK; i++) {
         rc = cpg_join(*ret_handle, &name);
-        if (rc != CS_ERR_TRY_AGAIN)
+        /* EXIST: this process's previous peer is still leaving. */
+        if ((rc != CS_ERR_TRY_AGAIN && rc != CS_ERR_EXIST) || i == JOIN_TRIES)
             break;
         (void) poll(NULL, 0, TRY_AGAIN_MS);
         rc = CS_OK;

@@ -35,7 +35,7 @@ refusals() {
     ends n1 3 quickmig pool add typo "$SHARED/missing/vaults"
     for node in $NODES; do on "$node" mkdir /var/lib/vaults; done
     ends n1 4 quickmig pool add local /var/lib/vaults
-    says "cannot use the test vault that n1 has created"
+    says "cannot use the test vault that n1 has created there: vault /var/lib/vaults"
     # Each node's bindfs keeps its locks to itself, as NFS does with nolock.
     for node in $NODES; do
         on "$node" mkdir /run/nolock

@@ -105,7 +105,6 @@ typedef struct {
     const qm_pool_add_request *request;
     qm_pool_add_result *result;
     qm_node self;
-    qm_peer *peer;
     GArray *witnesses;
     qm_vm_ref *ref; /* the trial vault */
 } trial;
@@ -127,11 +126,7 @@ clear_witness(gpointer data)
 static bool
 keep_waiting(const trial *t, GError **error)
 {
-    qm_message ignored;
-
     (void) poll(NULL, 0, POLL_MS);
-    while (qm__peer_next(t->peer, &ignored))
-        continue;
     if (!qm__op_cancelled(t->ctx))
         return true;
     return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
@@ -153,12 +148,12 @@ check_request(trial *t, const qm_cib *cib, GError **error)
 
 /* NULL: it can be asked. */
 static const char *
-await_daemon(const trial *t, const qm_status_node *node, uint32_t id,
+await_daemon(const trial *t, qm_peer *peer, const qm_status_node *node,
              int64_t until)
 {
     if (!node->online)
         return "it is offline";
-    while (!qm__peer_has_daemon(t->peer, id)) {
+    while (!qm__peer_has_daemon(peer, node->id)) {
         if (node->standby)
             return "it is in standby";
         if (qm__passed(until) || !keep_waiting(t, NULL))
@@ -172,13 +167,15 @@ find_witnesses(trial *t, GError **error)
 {
     int64_t until = qm__deadline_in(DAEMON_TIME);
     g_autoptr(qm_status) status = NULL;
+    g_autoptr(qm_peer) peer = NULL;
 
-    if (!qm__status_load(qm__op_deadline(t->ctx), &status, error))
+    if (!qm__peer_open(false, qm__op_deadline(t->ctx), &peer, error) ||
+        !qm__status_load(qm__op_deadline(t->ctx), &status, error))
         return false;
     QM_EACH (node, status->hosts) {
         witness w = {.id = node->id};
         const char *why =
-            w.id == t->self.id ? NULL : await_daemon(t, node, w.id, until);
+            w.id == t->self.id ? NULL : await_daemon(t, peer, node, until);
 
         if (why != NULL && !t->request->force)
             return qm__refuse(error,
@@ -374,9 +371,8 @@ add(trial *t, GError **error)
         !qm__vault_login(t->ctx, address, NULL, (uint16_t) t->self.id, &login,
                          error) ||
         !qm__pool_init(&login.params, qm__op_deadline(t->ctx), error) ||
-        !qm__need_daemons(t->ctx, cib, error) ||
-        !qm__peer_open(false, qm__op_deadline(t->ctx), &t->peer, error) ||
-        !find_witnesses(t, error) || !prove(t, &login.params, error))
+        !qm__need_daemons(t->ctx, cib, error) || !find_witnesses(t, error) ||
+        !prove(t, &login.params, error))
         return false;
     if (g_path_is_absolute(address))
         qm__weak_warn(t->ctx, "a VM", "<domain/>", address);
@@ -402,7 +398,6 @@ qm__op_pool_add(const qm_op_context *ctx, const qm_pool_add_request *request,
     if (!ok)
         g_prefix_error(error,
                        "%s is not usable as a vault pool: ", ret->address);
-    g_clear_pointer(&t.peer, qm__peer_close);
     qm__vm_ref_free(t.ref);
     return ok;
 }

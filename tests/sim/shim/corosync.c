@@ -4,6 +4,7 @@
  * corosync's client libraries, answered by simulator/corosync.py.
  */
 #include "config.h"
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -27,7 +28,9 @@ typedef struct {
 static cs_error_t
 result(int status)
 {
-    return status == 0 ? CS_OK : CS_ERR_LIBRARY;
+    return status == 0        ? CS_OK
+           : status == EEXIST ? CS_ERR_EXIST
+                              : CS_ERR_LIBRARY;
 }
 
 static cs_error_t

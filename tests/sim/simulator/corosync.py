@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 """Membership, quorum and process groups."""
+import errno
 import itertools
 import types
+
+from .kernel import CallError
 
 
 class Corosync:
@@ -51,6 +54,9 @@ class Corosync:
         return [number, call.node.id]
 
     def on_join(self, call, number, group, pid):
+        if any(c.call.node is call.node and c.pid == pid
+               and not c.call.abandoned() for c in self.in_group(group)):
+            raise CallError(errno.EEXIST, "it has joined already")
         if number in self.clients:
             self.clients[number].group, self.clients[number].pid = group, pid
 
