@@ -126,7 +126,7 @@ network n3 br6
 node_daemons_up
 map=network_map=n3:br5=br6
 vm_create web dir $map -- --ip 10.77.0.101 --bridge br5
-vm_create plain dir $map -- --ip 10.77.0.102 --bridge br5
+vm_create plain dir $map protect_networks=false -- --ip 10.77.0.102 --bridge br5
 vm_create pinned dir $map -- --ip 10.77.0.103 --bridge br5
 on n1 crm_resource -r pinned --meta -p allow-migrate -v false >/dev/null
 on n1 crm configure primitive other ocf:pacemaker:Dummy
