@@ -250,7 +250,8 @@ begin_attempt(qm_stopping *s)
 }
 
 /* A save may pause the guest, so it is repeated less and less often.  The
- * watchdog postpones the stop meanwhile if a failover waits. */
+ * watchdog postpones the stop meanwhile if a failover waits.  Once the guest is
+ * ending, the lock is kept, or quickmigd would report that as a crash. */
 static bool
 retry(qm_stopping *s, GError **error)
 {
@@ -260,8 +261,11 @@ retry(qm_stopping *s, GError **error)
     s->unopened.params = s->e->params;
     s->unopened.t = s->e->t;
     s->unopened.record = s->e->record;
+    if (s->ended != NULL || (s->facts & QM_IS_ASKED))
+        s->unopened.lock = g_steal_pointer(&s->e->lock);
     qm__engine_close(s->e);
     *s->e = s->unopened;
+    s->unopened.lock = NULL;
     s->attempts++;
     (void) qm__poll_again(POLL << MIN(slower, 4), qm__engine_half(s->e));
     begin_attempt(s);
