@@ -191,42 +191,52 @@ is_starting(void)
     return false;
 }
 
-/* One that dies before it has the lock is replaced while time remains. */
+static bool
+runs(GError **error)
+{
+    pid_t pid;
+
+    g_clear_error(error);
+    return look(&pid, error) && pid != 0;
+}
+
+/* If this fails on the only node, nobody is left to retry it, or to notify.  So
+ * every failure is retried while time remains. */
 static int
 start(void)
 {
     static const char *const argv[] = {DAEMON, NULL};
     int64_t until = qm__deadline_in(START_TIME), again_at = 0;
     g_autofree char *err = NULL;
-    g_autoptr(GError) error = NULL;
-    int code = monitor();
+    g_autoptr(GError) error = NULL, why = NULL;
+    int code;
 
-    if (code != OCF_NOT_RUNNING)
-        return code;
+    if (runs(&error))
+        return OCF_SUCCESS;
     do {
+        (void) qm__lift_limits();
         if (again_at == 0 || (qm__passed(again_at) && !is_starting())) {
             again_at = qm__deadline_in(START_AGAIN);
             g_clear_pointer(&err, g_free);
-            if (!qm__spawn(argv, until, &code, NULL, &err, &error))
-                return g_error_matches(error, QM_ERROR, QM_ERROR_NOT_FOUND)
-                           ? (failed(error), OCF_ERR_INSTALLED)
-                           : failed(error);
+            g_clear_error(&why);
+            if (!qm__spawn(argv, until, &code, NULL, &err, &why) &&
+                g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+                return failed(why), OCF_ERR_INSTALLED;
         } else {
             (void) poll(NULL, 0, LOOK_MS);
         }
-    } while ((code = monitor()) == OCF_NOT_RUNNING && !qm__passed(until));
-    if (code == OCF_NOT_RUNNING) {
-        g_set_error(
-            &error, QM_ERROR, QM_ERROR_TIMEOUT, DAEMON " does not start: %s",
-            err != NULL && *err != '\0' ? g_strstrip(err) : "see its log");
-        return failed(error);
+    } while (!runs(&error) && !qm__passed(until));
+    if (!runs(&error)) {
+        if (error == NULL && why == NULL)
+            g_set_error(
+                &why, QM_ERROR, QM_ERROR_TIMEOUT, DAEMON " does not start: %s",
+                err != NULL && *err != '\0' ? g_strstrip(err) : "see its log");
+        return failed(error != NULL ? error : why);
     }
-    if (code != OCF_SUCCESS)
-        return code;
     tell_spread(until);
     /* This start may be the end of quickmig cluster stop --for. */
     (void) qm__stop_all_expire(until, NULL); /* else another node does */
-    return code;
+    return OCF_SUCCESS;
 }
 
 /* When the whole cluster starts, VMs start at the same time as the daemon, but
