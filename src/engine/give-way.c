@@ -36,12 +36,14 @@ query(qm_engine *e, bool silent)
     if (now < MAX(e->job.next_query, e->began + INTERVAL))
         return;
     g_clear_error(&e->job.failover);
+    e->job.makes_room = false;
     if (qm__cluster_no_failover(e->resource, deadline, &e->job.failover)) {
         if (silent)
             (void) qm__cluster_is_recovered(e->resource, deadline,
                                             &e->job.failover);
     } else if (!silent && qm__action_makes_room(e->resource, deadline)) {
         g_clear_error(&e->job.failover);
+        e->job.makes_room = true;
     }
     e->job.next_query = qm__deadline_in(
         CLAMP((qm__now() - now) * QUERY_SHARE, INTERVAL, INTERVAL_MAX));

@@ -31,6 +31,7 @@ typedef struct {
     /* A stop's way to yield.  It may reword @why. */
     bool (*postpone)(qm_engine *e, GError **why);
     GError *failover; /* that was waiting at the last query; NULL: none */
+    bool makes_room;  /* a failover waits, and needs this action to finish */
     int64_t next_query;
 } qm_job_state;
 

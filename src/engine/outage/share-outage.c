@@ -188,14 +188,14 @@ can_hasten_failover(qm_engine *e)
 }
 
 /* A stop that cannot be postponed costs the guest its memory, so it waits for
- * longer. */
+ * longer.  While it waits, it makes no room for a failover. */
 bool
 qm__engine_is_patient(qm_engine *e)
 {
     if (e->params.stop_action == QM_STOP_POWEROFF)
         return false;
     if (!qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call)))
-        return qm__engine_no_failover(e, NULL) ||
+        return (qm__engine_no_failover(e, NULL) && !e->job.makes_room) ||
                (!qm__engine_is_repeatable(e) && !qm__engine_awaits_fencing(e));
     return e->scheduled && !qm__passed(e->t.storage) &&
            !qm__engine_is_repeatable(e) && !can_hasten_failover(e);
