@@ -11,6 +11,7 @@
 #include "virt/vm-states.h"
 #include "engine/give-way.h"
 #include "engine/outage/share-outage.h"
+#include "engine/record/guest-events.h"
 #include "engine/state/stop-request.h"
 #include "engine/definition/hotplug/disk-move.h"
 
@@ -152,6 +153,8 @@ qm__stop_shut_down(qm_stopping *s, GError **error)
         s->ended = failed ? "the guest shut down: it failed its health checks"
                           : "the guest shut down";
     e->t.end = end;
+    if (held && s->ended == NULL && e->job.postponed)
+        qm__engine_expect_shutdown(e);
     if (s->ended != NULL || e->job.postponed)
         return s->ended != NULL;
     if (first && !failed &&

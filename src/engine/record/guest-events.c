@@ -15,7 +15,8 @@
 #include "events/event-log.h"
 #include "guest-events.h"
 
-#define ARRIVAL_ENTRIES 4 /* SAVING, SAVED, RESTORING, RUNNING */
+#define ARRIVAL_ENTRIES 4               /* SAVING, SAVED, RESTORING, RUNNING */
+#define SHUTTING_DOWN   "shutting-down" /* note: the generation */
 
 /* A direct migration's commit says OFF while the destination has the guest. */
 static bool
@@ -44,12 +45,30 @@ is_meant_to_end(qm_engine *e)
            qm__stop_prefers_shutdown(e);
 }
 
+void
+qm__engine_expect_shutdown(const qm_engine *e)
+{
+    g_autofree char *text = g_strdup_printf("%" PRIu64, e->record.generation);
+
+    /* Without it, the shutdown is only reported as a crash. */
+    (void) qm__note_write(qm__engine_uuid(e), SHUTTING_DOWN, text, NULL);
+}
+
+static bool
+is_expected(const qm_engine *e)
+{
+    g_autofree char *text = qm__note_read(qm__engine_uuid(e), SHUTTING_DOWN);
+
+    return text != NULL &&
+           g_ascii_strtoull(text, NULL, 10) == e->record.generation;
+}
+
 static bool
 was_wanted(qm_engine *e)
 {
     return qm__local_failure_age(qm__engine_uuid(e)) == 0 &&
            ((qm__same(e->action, "stop") && is_meant_to_end(e)) ||
-            e->params.stays_off || qm__stop_request_apply(e));
+            e->params.stays_off || is_expected(e) || qm__stop_request_apply(e));
 }
 
 static char *

@@ -26,5 +26,7 @@ void qm__engine_record_failed_migration(const qm_engine *e, const char *target,
 /* The record of that @generation stays RUNNING, although the guest was stopped.
  */
 void qm__engine_record_blind_stop(qm_engine *e, uint64_t generation);
+/* The guest was asked to shut down, and may do so after this action. */
+void qm__engine_expect_shutdown(const qm_engine *e);
 
 #endif
