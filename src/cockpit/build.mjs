@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { po } from "gettext-parser";
 
-const here = import.meta.dirname ?? path.dirname(new URL(import.meta.url).pathname);
+const here = import.meta.dirname;
 const target = path.resolve(process.argv[2] ?? path.join(here, "dist"));
 
 /* Cockpit serves PatternFly's fonts, see page.css; its pictures are of no use. */

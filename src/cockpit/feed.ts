@@ -28,9 +28,13 @@ class Feed<Line, State> {
     private process: CockpitProcess | null = null;
     private timer: number | undefined;
     private failures = 0;
+    private readonly command: string[];
+    private readonly add: (before: State | null, line: Line) => State;
 
-    constructor(private readonly command: string[],
-        private readonly add: (before: State | null, line: Line) => State) {}
+    constructor(command: string[], add: (before: State | null, line: Line) => State) {
+        this.command = command;
+        this.add = add;
+    }
 
     readonly subscribe = (listener: () => void): (() => void) => {
         this.listeners.add(listener);

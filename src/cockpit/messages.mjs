@@ -8,7 +8,7 @@ import path from "node:path";
 import { po } from "gettext-parser";
 import ts from "typescript";
 
-const here = path.dirname(new URL(import.meta.url).pathname);
+const here = import.meta.dirname;
 const messages = {};
 
 function note(file, node, source) {

@@ -10,11 +10,16 @@ import { _, fill } from "./text.ts";
 
 export class CommandError extends Error {
     readonly code: string;
+    /** Why the scheduler's simulation refused it. */
+    readonly effects: Effect[];
+    /** Whether --force overrides that. */
+    readonly canForce: boolean;
 
-    /** @effects: why the scheduler's simulation refused it; @canForce: --force overrides that. */
-    constructor(failure: Failure, readonly effects: Effect[] = [], readonly canForce = false) {
+    constructor(failure: Failure, effects: Effect[] = [], canForce = false) {
         super(failure.message);
         this.code = failure.code;
+        this.effects = effects;
+        this.canForce = canForce;
     }
 }
 

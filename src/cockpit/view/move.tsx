@@ -19,7 +19,6 @@ import { networksIn } from "../model/network.ts";
 import { loadOf } from "../model/node.ts";
 import type { Host, HostsReport, Job, MoveResult, VaultReport, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
-import type { SendResult } from "../model/leave.ts";
 import { begin, beginSend, expectCancel, moveKey, useTasks, variantOf, watch } from "../tasks.ts";
 import { Leaving, Outside } from "./outside.tsx";
 import { Command, JobProgress, Loading, Meter, Refusal, scrollTo, Status, Trouble } from "./parts.tsx";
@@ -253,7 +252,7 @@ export function MoveDialog({ vm, jobs, close }: { vm: Vm; jobs: Job[]; close: ()
         if (uri !== null)
             setTask(beginSend({ resource: commandName(vm), uuid: vm.uuid ?? "" }, uri.trim(),
                 fill(_("Move $0 to $1"), name, uri),
-                (result: SendResult) => ranOn(result.vm, result.host, result.pause_ms)));
+                result => ranOn(result.vm, result.host, result.pause_ms)));
         else if (node !== null)
             setTask(begin<MoveResult>(moveKey(commandName(vm)), fill(_("Move $0 to $1"), name, node),
                 ["move", "--yes", "--", commandName(vm), node], told));

@@ -79,7 +79,7 @@ export function Details({ vm, cluster }: { vm: Vm; cluster: Cluster }) {
             </List>}
             {vm.error === null && <Refusal title={_("Its hardware and usage are unknown")} error={details.error} />}
             <DescriptionList isCompact isHorizontal>
-                {facts.filter(([, fact]) => fact).map(([term, fact]) =>
+                {facts.filter(([, fact]) => Boolean(fact)).map(([term, fact]) =>
                     <DescriptionListGroup key={term}>
                         <DescriptionListTerm>{term}</DescriptionListTerm>
                         <DescriptionListDescription>{fact}</DescriptionListDescription>
