@@ -12,6 +12,15 @@ AM_SILENT_RULES([yes])
 
 AC_PROG_CC
 AC_USE_SYSTEM_EXTENSIONS
+AC_MSG_CHECKING([for GCC 16 or Clang 22])
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+#if __GNUC__ < 16 && __clang_major__ < 22
+#error too old
+#endif
+]])],
+  [AC_MSG_RESULT([yes])],
+  [AC_MSG_RESULT([no])
+   AC_MSG_ERROR([GCC 16, Clang 22 or later is required; select it with CC=])])
 AC_SYS_LARGEFILE
 AM_PROG_AR
 LT_INIT([disable-static])
@@ -105,12 +114,15 @@ AC_DEFUN([QM_TRY_CFLAG],
      [AC_MSG_RESULT([yes]); QM_CFLAGS="$QM_CFLAGS $1"],
      [AC_MSG_RESULT([no])])
    CFLAGS=$qm_saved_cflags])
-QM_CFLAGS=
+QM_CFLAGS=-std=gnu23
+# Without -fzero-init-padding-bits, GCC's initializers leave padding and the
+# rest of a union as they were, and some of those go to other processes.
 m4_foreach_w([flag],
   [-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes
    -Wold-style-definition -Wpointer-arith -Wwrite-strings -Wformat=2
    -Wvla -Wundef -Wno-unused-parameter -fstack-protector-strong
-   -fstack-clash-protection -fcf-protection -fno-strict-aliasing],
+   -fstack-clash-protection -fcf-protection -fno-strict-aliasing
+   -fzero-init-padding-bits=all],
   [QM_TRY_CFLAG(m4_defn([flag]))
 ])
 AS_IF([test "x$enable_gcc_warnings" = xyes], [QM_CFLAGS="$QM_CFLAGS -Werror"])

@@ -27,7 +27,7 @@ Provides:       bundled(libiscsi) = %{libiscsi}
 
 BuildRequires:  autoconf >= 2.69
 BuildRequires:  automake >= 1.16
-BuildRequires:  gcc
+BuildRequires:  gcc >= 16
 BuildRequires:  glibc-devel >= 2.34
 BuildRequires:  librados-devel
 BuildRequires:  librbd-devel

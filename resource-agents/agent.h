@@ -7,7 +7,6 @@
  * ocf:quickmig:VirtualMachine: one short-lived program an action.  The tables
  * of parameters and actions drive parsing, dispatch, meta-data and man page.
  */
-#include <stdbool.h>
 #include "engine/action/hung-action.h"
 #include "engine/engine.h"
 #include "engine/local.h"

@@ -18,7 +18,6 @@
  *
  * The agent's front uses this, so it needs only the C library.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include <sys/un.h>

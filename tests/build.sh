@@ -134,7 +134,7 @@ if [[ ${1:-} == sanitizers ]]; then
         grep -q fuzzer-no-link "$QM_BUILD/asan/config.status" ||
         rm -rf "$QM_BUILD/asan"
     # Tests are written with gcc: what clang warns of does not end its build.
-    configure_in "$QM_BUILD/asan" CC=clang CFLAGS='-g -O1' \
+    configure_in "$QM_BUILD/asan" CC=clang-22 CFLAGS='-g -O1' \
         --disable-gcc-warnings \
         --with-sanitizers=address,undefined,fuzzer-no-link
     if [[ $# -gt 1 ]]; then sanitize_only "${@:2}"; else sanitize_all; fi

@@ -6,7 +6,6 @@
 /*
  * Which boot of this host it is.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

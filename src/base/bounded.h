@@ -7,7 +7,6 @@
  * Calls that know no deadline (corosync's and Pacemaker's IPC wait for a
  * daemon for as long as it lives), made with one.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

@@ -4,7 +4,6 @@
  * The only place that interprets stored English.
  */
 #include "config.h"
-#include <stdbool.h>
 #include <string.h>
 #include "cause.h"
 

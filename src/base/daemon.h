@@ -6,7 +6,6 @@
 /*
  * This node's quickmigd, as other processes see it.
  */
-#include <stdbool.h>
 #include <glib.h>
 #include "timeouts.h"
 

@@ -7,7 +7,6 @@
  * Ways to return a failure.  Each sets @error and is false; they are macros so
  * that compilers and analyzers see that.  See also refuse.h.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 /* @code: a qm_error_code.  A format and its arguments follow. */

@@ -7,7 +7,6 @@
  * Messages with descriptors on a local socket.  Async-signal-safe; neither call
  * waits.
  */
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>

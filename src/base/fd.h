@@ -4,7 +4,6 @@
 #define QM_BASE_FD_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <glib.h>

@@ -7,7 +7,6 @@
  * What kind of file system a path lies on, and whether locks hold there
  * between hosts.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef enum {

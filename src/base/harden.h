@@ -3,8 +3,6 @@
 #ifndef QM_HARDEN_H
 #define QM_HARDEN_H
 
-#include <stdbool.h>
-
 /* For programs that come to hold secrets, first thing in main(): no core dump
  * of this process, and nobody but root looks into it. */
 void qm__no_dumps(void);

@@ -123,7 +123,7 @@ serve_client(const qm_io_link *link)
     }
 }
 
-static _Noreturn void
+[[noreturn]] static void
 serve(qm_io_link link, int spares)
 {
     int64_t until = g_get_monotonic_time() + LIFETIME;

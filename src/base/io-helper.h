@@ -6,7 +6,6 @@
 /*
  * A process that makes system calls for this one; see share.h for its use.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

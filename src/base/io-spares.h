@@ -7,7 +7,6 @@
  * I/O helpers that one process has finished with, for the next one.  Only forks
  * of one program can share them, because a call names a function's address.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

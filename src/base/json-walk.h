@@ -7,7 +7,6 @@
  * Reading the JSON of QEMU and qemu-img.  A node may be NULL, and one of the
  * wrong type counts as none.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <json-glib/json-glib.h>
 

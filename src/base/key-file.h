@@ -7,7 +7,6 @@
  * Structs as groups of a key file, and the files in which a node keeps them.
  * Other releases read the same files, so a key's name and type never change.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <quickmig/error.h>

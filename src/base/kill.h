@@ -8,7 +8,6 @@
  * doc/internals/architecture.md.  tests/style/test-kill.sh keeps other code
  * from doing so.
  */
-#include <stdbool.h>
 #include <libvirt/libvirt.h>
 #include "log.h"
 

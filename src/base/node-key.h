@@ -7,7 +7,6 @@
  * A node's X25519 key.  The private half never leaves a file that only root can
  * read.  The public half counts as the CIB has it (pacemaker/node-keys.h).
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

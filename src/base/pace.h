@@ -6,7 +6,6 @@
 /*
  * A bandwidth limit, also for programs that have no option for one.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -8,7 +8,6 @@
  * surrounding white space do not matter.  False: @text is no such value, and
  * the result is untouched.  Pure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Always decimal: "012" is twelve. */

@@ -4,7 +4,6 @@
 #define QM_REFUSE_H
 
 #include <quickmig/error.h>
-#include <stdbool.h>
 
 /* Sets a REFUSED error and returns false. */
 bool qm__refuse(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);

@@ -34,7 +34,6 @@
  *
  * All of it vanishes at a reboot, as do the processes it speaks of.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include <quickmig/names.h>

@@ -8,7 +8,6 @@
 #define QM_SHARE_FILES_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 
 /* @ret->st_mode is 0 if it does not exist. */

@@ -39,9 +39,9 @@ typedef struct {
     int64_t probe_at;
 } limits;
 
-static qm_mount *first_outage;      /* atomic; never freed */
-static bool without_helpers;        /* set before there are threads */
-static __thread int64_t gave_up_at; /* in its last call; 0: it did not */
+static qm_mount *first_outage;          /* atomic; never freed */
+static bool without_helpers;            /* set before there are threads */
+static thread_local int64_t gave_up_at; /* in its last call; 0: it did not */
 
 bool
 qm__share_gave_up(void)

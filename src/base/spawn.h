@@ -6,7 +6,6 @@
 /*
  * Running another program, with a deadline and without a shell.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

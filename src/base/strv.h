@@ -3,7 +3,6 @@
 #ifndef QM_STRV_H
 #define QM_STRV_H
 
-#include <stdbool.h>
 #include <glib.h>
 
 /* Appends a copy of @text.  @list may point to NULL. */

@@ -7,7 +7,6 @@
  * All limits derive here from the action's timeout and the token time.
  * Monotonic µs; the clock can be replaced by tests.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QM_MS INT64_C(1000)

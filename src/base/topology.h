@@ -7,7 +7,6 @@
  * What this host is made of, by its kernel.
  */
 #include <stdint.h>
-#include <stdbool.h>
 
 /* Processors and NUMA nodes that are there: "0-3"; NULL: the kernel does not
  * say.  The caller frees. */

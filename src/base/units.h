@@ -7,7 +7,6 @@
  * Sizes, durations and times as messages show them.  The caller frees.
  */
 #include <stdint.h>
-#include <stdbool.h>
 #include <glib.h>
 
 char *qm__bytes(uint64_t bytes);                       /* "1.5 GiB" */

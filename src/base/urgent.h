@@ -9,7 +9,6 @@
  * which takes longer than all of the steps.  So for that moment this process
  * goes first.  Without the right to do that it goes on as before.
  */
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* All threads that there are.  Neither children nor threads that begin later

@@ -6,7 +6,6 @@
 /*
  * Reading what Pacemaker's tools and libvirt print: elements and attributes.
  */
-#include <stdbool.h>
 #include <libxml/parser.h>
 #include <libxml/tree.h>
 #include <quickmig/error.h>

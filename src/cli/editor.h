@@ -6,7 +6,6 @@
 /*
  * The user's editor on a private copy of a text.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef struct cli_edit cli_edit;

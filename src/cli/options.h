@@ -7,7 +7,6 @@
  * Command line: a table of commands, each with the options that it takes.
  * The table drives parsing, help and (through the help) the completion.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <glib.h>
 #include "terminal/terminal.h"

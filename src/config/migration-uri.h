@@ -6,7 +6,6 @@
 /*
  * The other nodes' addresses for direct migration: patterns with %n.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 #include "params.h"
 

@@ -7,7 +7,6 @@
  * A VM's resource parameters, parsed once for the agent, the CLI and quickmigd.
  * Parsing never fails: an invalid value is replaced, and listed as a problem.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "codec.h"

@@ -7,7 +7,6 @@
  * The headers of qcow2 and LUKS images.  Pure: the bytes may come from a local
  * file or from another host's libvirt, where qemu-img cannot be run.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

@@ -8,7 +8,6 @@
  * pure functions on buffers, no sockets, no state.  All numbers on the wire
  * are big endian.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

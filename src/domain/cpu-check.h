@@ -8,7 +8,6 @@
  * alone does not tell: what it checks at a start is said by check= of <cpu>.
  * Pure.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef enum {

@@ -12,7 +12,6 @@
  * domain type, architecture, vendor, model, features that come on top ("-":
  * that are missing).
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 #include <quickmig/error.h>

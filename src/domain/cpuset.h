@@ -7,7 +7,6 @@
  * Lists of processors or NUMA nodes, as libvirt and the kernel write them:
  * "0-3,^2,8".  Pure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QM_CPUSET_MAX 16384 /* as libvirt has it */

@@ -7,7 +7,6 @@
  * A disk and its backing chain, as a domain XML describes them.  Like libvirt's
  * virStorageSource, one struct serves for every layer of the chain.  Pure.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 #include <quickmig/names.h>
 #include "base/each.h"

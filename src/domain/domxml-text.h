@@ -7,7 +7,6 @@
  * A domain XML as people save it, in whatever encoding, as the UTF-8 that
  * libvirt takes and vaults keep.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <quickmig/error.h>
 

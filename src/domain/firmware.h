@@ -9,7 +9,6 @@
  * own for them, below /var/lib/libvirt (QM_LIBVIRT_DIR in tests), where the XML
  * names none.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 typedef struct {

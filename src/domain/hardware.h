@@ -7,7 +7,6 @@
  * A VM's hardware according to its domain XML, and what prevents its migration.
  * Pure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 #include "disks.h"

@@ -7,7 +7,6 @@
  * A domain XML without anything that could be secret, for copies that are kept
  * only to know what the VM needs.  Pure.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 /* As much of @xml as qm__needs_parse() reads.  A copy's copy is the same text.

@@ -6,7 +6,6 @@
 /*
  * What a VM needs of a host, from its domain XML.  Pure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 #include <quickmig/error.h>

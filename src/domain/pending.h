@@ -7,7 +7,6 @@
  * Which parts of a definition differ from the one that a guest was booted with.
  * All XML must be as libvirt prints it.  Pure; callers free the results.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 /* A digest of each part of @definition, in one line. */

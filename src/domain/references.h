@@ -7,7 +7,6 @@
  * Everything outside of itself that a domain XML refers to, and that a host
  * must therefore have.  References hold names, never secrets.  Pure.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 /* The numbers are stored in files below /run: append only. */

@@ -8,7 +8,6 @@
  * or a copy that libvirt has switched to, makes it another one than the VM was
  * started with; what the guest writes from then on is there.  Pure.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 #include "disks.h"
 

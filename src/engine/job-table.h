@@ -7,7 +7,6 @@
  * What happens to a running job when another one, or a failover, has to wait
  * for it.  Pure.  The architecture page shows this table.
  */
-#include <stdbool.h>
 
 /* A VM has two, because a backup runs beside monitors. */
 typedef enum { QM_SLOT_GUEST, QM_SLOT_DATA } qm_slot;

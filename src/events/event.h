@@ -6,7 +6,6 @@
 /*
  * What has happened in the cluster.  Pure.  See doc/internals/events.md.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <json-glib/json-glib.h>
 

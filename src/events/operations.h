@@ -7,7 +7,6 @@
  * The operations in progress.  Each has a locked file in RUN/ops, so its entry
  * ends with its process.  The reporters copy the entries to the other nodes.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

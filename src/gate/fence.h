@@ -7,7 +7,6 @@
  * The processes at the other end of our sockets: who they are, and how the
  * one that runs a stale guest is ended.
  */
-#include <stdbool.h>
 #include <sys/types.h>
 #include <quickmig/error.h>
 

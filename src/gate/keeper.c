@@ -62,7 +62,7 @@ typedef struct {
     char message[1020]; /* why not; PORTALS: "host:port,…" */
 } answer;               /* without gaps, where something else could lie */
 
-G_STATIC_ASSERT(sizeof(answer) == 8 + 4 + 1020);
+static_assert(sizeof(answer) == 8 + 4 + 1020);
 
 typedef struct {
     int fd;
@@ -192,7 +192,7 @@ keep_only(int a, int b)
     (void) close_range(high + 1, ~0u, 0);
 }
 
-static _Noreturn void
+[[noreturn]] static void
 live(const gate_settings *s, int slow, int quick, char *title)
 {
     static char name[] = NAME;

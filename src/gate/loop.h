@@ -8,7 +8,6 @@
  * helper's eventfd, process descriptors, signals), gathered behind one epoll
  * descriptor, so that the data path polls one descriptor for all of them.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct loop loop;

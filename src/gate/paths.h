@@ -8,7 +8,6 @@
  * and a registration.  The others are tried now and then, so that one that is
  * broken is known before it is needed.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "storage/iscsi/ways.h"
 

@@ -28,7 +28,7 @@ struct request_pool {
     size_t idle_bytes, used_bytes; /* of buffers */
 };
 
-G_STATIC_ASSERT((1u << (CLASS_MIN_BITS + CLASSES - 1)) == NBD_MAX_PAYLOAD);
+static_assert((1u << (CLASS_MIN_BITS + CLASSES - 1)) == NBD_MAX_PAYLOAD);
 
 request_pool *
 request_pool_new(void)

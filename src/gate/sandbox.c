@@ -432,7 +432,7 @@ add_rules(scmp_filter_ctx filter, uint32_t action, const char *const *names,
 static bool
 add_signals(scmp_filter_ctx filter, GError **error)
 {
-    G_STATIC_ASSERT(SIGSYS == 31);
+    static_assert(SIGSYS == 31);
     for (unsigned bit = 0; bit < 6; bit++) {
         struct scmp_arg_cmp number =
             SCMP_A0(SCMP_CMP_MASKED_EQ, 1u << bit, bit == 5 ? 1u << bit : 0);

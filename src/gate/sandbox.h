@@ -7,7 +7,6 @@
  * What a gate gives up once it serves: it reads what a guest's QEMU and a
  * target on the network send.
  */
-#include <stdbool.h>
 #include <sys/resource.h>
 #include <quickmig/error.h>
 

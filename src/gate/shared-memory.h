@@ -9,7 +9,6 @@
  * Whoever holds the other end may write there at any time, and send any number
  * as an address: nothing is reached but by the functions below.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,7 @@
  * block size, and many support no larger one. */
 #define PHYSICAL_MAX 4096u
 
-G_STATIC_ASSERT(SEGMENTS *SEGMENT_MAX <= NBD_MAX_PAYLOAD);
+static_assert(SEGMENTS * SEGMENT_MAX <= NBD_MAX_PAYLOAD);
 
 /* --- what it is ---------------------------------------------------------- */
 

@@ -16,7 +16,6 @@
  * Each message costs, so the target does not tell all the time where it is, but
  * when it has come to a mark.  A pure function of bytes.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* With so many bytes left the guest may be paused any moment. */

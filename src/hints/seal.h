@@ -9,7 +9,6 @@
  * read-only ACL.  So each node has a key that only root can read, and its
  * public half counts only as the CIB's configuration has it.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/node-key.h"
 

@@ -45,7 +45,7 @@ enum {
 
 #define SLOT_SIZE (QM_RING_ID_LEN + QM_RING_KEY_LEN)
 
-G_STATIC_ASSERT(AT_RING_SLOTS + QM_RING_MAX * SLOT_SIZE <= AT_EXPOSED);
+static_assert(AT_RING_SLOTS + QM_RING_MAX * SLOT_SIZE <= AT_EXPOSED);
 
 /* The oldest one that has what the chunk uses. */
 static uint32_t

@@ -8,7 +8,6 @@
  * storage is the limit and the CPU has time for it, and a lower one, or none,
  * while compression is the limit.  Pure arithmetic: the writer measures.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QM_CODEC_ROUND 16 /* chunks */

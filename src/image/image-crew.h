@@ -10,7 +10,6 @@
  * shall end.
  */
 #include <glib.h>
-#include <stdbool.h>
 
 #define QM_CREW_MAX 16
 

@@ -35,7 +35,6 @@
  */
 #include <stdint.h>
 #include <quickmig/error.h>
-#include <stdbool.h>
 
 #define QM_SAVE_HEADER 92 /* bytes; libvirt's, since 2010 */
 

@@ -6,7 +6,6 @@
 /*
  * quickmigd's part in keeping this node's copies of definitions.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

@@ -50,7 +50,7 @@ suits(const qm_launch_order *order)
 }
 
 /* Monitors are frequent, so they skip the libraries' destructors. */
-static _Noreturn void
+[[noreturn]] static void
 run_action(const char *action)
 {
     bool monitor = g_str_equal(action, "monitor");
@@ -66,7 +66,7 @@ run_action(const char *action)
     exit(code);
 }
 
-static _Noreturn void
+[[noreturn]] static void
 run_role(const qm_role_row *role)
 {
     int code;
@@ -77,7 +77,7 @@ run_role(const qm_role_row *role)
     exit(code);
 }
 
-static _Noreturn void
+[[noreturn]] static void
 attend(int connection, size_t title)
 {
     const qm_role_row *role;

@@ -7,7 +7,6 @@
  * quickmigd does in other processes whatever may hang or crash.  Each has a
  * role: a row of the table in roles.c.  runner.c starts them all.
  */
-#include <stdbool.h>
 #include <sys/types.h>
 
 typedef enum {

@@ -12,7 +12,6 @@
  * An operation never prints, reads a terminal or handles signals.  It runs in
  * the caller's thread and blocks until it is done.  power.c is the model.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <gio/gio.h>
 #include <quickmig/error.h>

@@ -7,7 +7,6 @@
  * A failed backup that could not be recorded in the VM's vault.
  */
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A meta attribute of its resource: "MICROSECONDS REASON". */

@@ -9,7 +9,6 @@
  * goes: stopped before, started after it.  Clones provide theirs on all nodes,
  * and a VM only has to start after them.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "pacemaker/model/cib-model.h"
 

@@ -6,7 +6,6 @@
 /*
  * Changing the cluster's configuration and the state of its resources.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

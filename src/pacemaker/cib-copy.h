@@ -7,7 +7,6 @@
  * The node's resident copy of the CIB (client/client-serve.c).  It is as
  * current as a query, and spares Pacemaker the compression of the whole CIB.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The CIB is quiet if it has no such action, and has not changed for so long.

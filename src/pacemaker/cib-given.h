@@ -8,7 +8,6 @@
  * with what they inherit from templates, groups and clones, from sets that are
  * referred to, and by rules.  Pacemaker itself says so.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "config/params.h"

@@ -7,7 +7,6 @@
  * Hears what changes in the cluster's configuration and state, so that nobody
  * has to ask again and again.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 typedef struct {

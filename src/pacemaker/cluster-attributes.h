@@ -6,7 +6,6 @@
 /*
  * Node attributes that never reach the CIB, and so cause no scheduler run.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

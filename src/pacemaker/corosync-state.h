@@ -6,7 +6,6 @@
 /*
  * Corosync's links and quorum settings, as this node sees them.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

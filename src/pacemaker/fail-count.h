@@ -10,7 +10,6 @@
  * To correct that afterwards would have it decide anew where the VM is started,
  * so one is taken off before.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "pacemaker/model/cib-model.h"

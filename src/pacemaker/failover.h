@@ -6,7 +6,6 @@
 /*
  * Pacemaker fences and recovers nothing before the actions in progress end.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/timeouts.h"
 #include "pacemaker/model/cib-model.h"

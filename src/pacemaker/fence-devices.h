@@ -6,7 +6,6 @@
 /*
  * Queries about fence devices and SBD disks.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 #include "pacemaker/model/cib-model.h"

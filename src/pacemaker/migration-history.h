@@ -9,7 +9,6 @@
  * finished.  If the destination's clock is behind, Pacemaker takes the VM for
  * active twice, and restarts it in every transition.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "pacemaker/edit/draft.h"

@@ -7,7 +7,6 @@
  * Several changes of the CIB in one update, perhaps on the condition that
  * nobody else has changed the configuration.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

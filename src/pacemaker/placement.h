@@ -7,7 +7,6 @@
  * Where Pacemaker has a resource, and the constraints by which people ask it
  * for another place.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"

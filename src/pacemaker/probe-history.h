@@ -8,7 +8,6 @@
  * action and as its last failure.  The second entry lacks the digest that tells
  * reloadable parameters from others, so any change would restart the resource.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "pacemaker/model/cib-model.h"

@@ -7,7 +7,6 @@
  * Whether the cluster keeps its quorum when a node fails.  The CIB does not
  * have the votes; corosync does.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "pacemaker/model/status-model.h"
 

@@ -6,7 +6,6 @@
 /*
  * Has the cluster come to rest: does Pacemaker do nothing, and want nothing?
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

@@ -6,7 +6,6 @@
 /*
  * crm_mon's output for the current version of the CIB.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Names that version; the caller frees.  NULL: the cache cannot be used now, or

@@ -7,7 +7,6 @@
  * The cluster property stop-all-resources.  Several nodes may make these calls
  * at the same time.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

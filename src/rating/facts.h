@@ -6,7 +6,6 @@
 /*
  * What a node tells the others about itself, in one attribute.  Pure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 #include <quickmig/error.h>

@@ -7,7 +7,6 @@
  * Whether a guest network reaches beyond this host, from sysfs, and for how
  * long it has not.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

@@ -8,7 +8,6 @@
  * answered for some seconds, whatever call waits on it: no call hangs for ever,
  * and each may take as long as it needs.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "virt/handles.h"

@@ -9,7 +9,6 @@
  *
  * "Here" is the source, whose file says who may run it; "there" is the target.
  */
-#include <stdbool.h>
 
 typedef enum {
     SEND_COPYING, /* here; nothing there has ever run */

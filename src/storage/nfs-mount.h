@@ -7,7 +7,6 @@
  * This host's NFS mounts, and the names under which it is their servers'
  * client.  No server is contacted.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef struct {

@@ -7,7 +7,6 @@
  * Commands that must not end in the middle: they are told, and leave nothing
  * behind.
  */
-#include <stdbool.h>
 
 /* From now on Ctrl-C, SIGTERM and the end of the terminal are only counted, and
  * it is no reason to end that nobody reads what is printed.  One that was begun

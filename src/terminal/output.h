@@ -7,7 +7,6 @@
  * What people and programs read: aligned tables and JSON, and the units in
  * both.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <json-glib/json-glib.h>
 #include <quickmig/record.h>

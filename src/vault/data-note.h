@@ -8,7 +8,6 @@
 #define QM_DATA_NOTE_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QM_JOB_BACKUP "backup"

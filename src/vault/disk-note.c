@@ -31,7 +31,7 @@ enum { /* within a note */
        NOTE_SIZE = 128
 };
 
-G_STATIC_ASSERT(AT_NOTES + QM_DISK_NOTES_MAX * NOTE_SIZE <= AT_CRC);
+static_assert(AT_NOTES + QM_DISK_NOTES_MAX * NOTE_SIZE <= AT_CRC);
 
 uint32_t
 qm__disk_where(const char *iqn, int lun)

@@ -45,10 +45,10 @@ enum { FLAG_SUSPENDED = 1 }; /* others are for versions to come */
 /* A node within the record: id, 4 bytes pad, boot, name. */
 enum { NODE_ID = 0, NODE_BOOT = 8, NODE_NAME = 24, NODE_SIZE = 88 };
 
-G_STATIC_ASSERT(NODE_NAME + QM_NAME_MAX == NODE_SIZE);
-G_STATIC_ASSERT(AT_OWNER + NODE_SIZE == AT_TARGET);
-G_STATIC_ASSERT(AT_TARGET + NODE_SIZE == AT_CAUSE);
-G_STATIC_ASSERT(AT_CAUSE + QM_CAUSE_MAX == AT_FENCED);
+static_assert(NODE_NAME + QM_NAME_MAX == NODE_SIZE);
+static_assert(AT_OWNER + NODE_SIZE == AT_TARGET);
+static_assert(AT_TARGET + NODE_SIZE == AT_CAUSE);
+static_assert(AT_CAUSE + QM_CAUSE_MAX == AT_FENCED);
 
 static const char *const state_names[] = {
     [QM_STATE_OFF] = "OFF",

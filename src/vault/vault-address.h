@@ -7,7 +7,6 @@
  * The questions of vault-storage.h, for an address that is still text.  One
  * that is NULL or invalid has none of these properties.
  */
-#include <stdbool.h>
 
 /* See qm__vault_path(). */
 bool qm__vault_has_path(const char *address);

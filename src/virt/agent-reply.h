@@ -7,7 +7,6 @@
  * Commands for the QEMU guest agent, and what it answers.  Pure.  A guest may
  * answer anything: what is not as it should be is an error.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include "base/json-walk.h"

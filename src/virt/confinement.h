@@ -7,7 +7,6 @@
 #define QM_CONFINEMENT_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Where this QEMU, and no other, may create sockets.  NULL: it is not the

@@ -13,7 +13,6 @@
  * target included, prolongs the pause. A pure function of what libvirt tells,
  * so that every case can be tested.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QM_CONVERGE_FIRST_MS 20u /* pause that is tried first */

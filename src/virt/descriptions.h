@@ -7,7 +7,6 @@
  * libvirt's descriptions of a host, a storage pool and a volume.  Pure.  What
  * the XML lacks is NULL or 0; so is everything if it is NULL or does not parse.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

@@ -9,7 +9,6 @@
  * The attribute is private to Pacemaker's attribute manager: it is not in the
  * CIB, and a change runs no scheduler.  Read it with qm__cluster_get_told().
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

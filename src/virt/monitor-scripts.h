@@ -7,7 +7,6 @@
  * The programs of the parameter monitor_scripts, which check a guest from its
  * host.  REFUSED: one cannot be run, which says nothing about the guest.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

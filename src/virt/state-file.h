@@ -8,7 +8,6 @@
  * replaced whole.  It lies in a directory where a guest that has taken over its
  * QEMU may write, so no link is followed.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include <quickmig/error.h>

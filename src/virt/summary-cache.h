@@ -6,7 +6,6 @@
 /*
  * For a process that polls the local domains.  Not thread-safe.
  */
-#include <stdbool.h>
 #include <libvirt/libvirt.h>
 
 /* As qm__domain_summary(), but libvirt is asked only if it has written one of

@@ -9,7 +9,6 @@
  * Invariant: the limit ends with this process, however that ends.  See
  * doc/internals/decisions/0018-throttle.md.
  */
-#include <stdbool.h>
 #include <sys/types.h>
 #include <quickmig/error.h>
 

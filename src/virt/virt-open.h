@@ -7,7 +7,6 @@
  * A connection to libvirt for one question, on a thread that may hang
  * (bounded.h).
  */
-#include <stdbool.h>
 #include <libvirt/libvirt.h>
 #include <quickmig/error.h>
 

@@ -8,7 +8,6 @@
  */
 #include "config.h"
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +35,7 @@ typedef struct stream {
     slot slots[SLOTS];
 } stream;
 
-_Noreturn static void
+[[noreturn]] static void
 die(struct iscsi_context *iscsi, const char *what)
 {
     fprintf(stderr, "bare-stream: %s: %s\n", what, iscsi_get_error(iscsi));

@@ -104,7 +104,7 @@ int
 virFileOpenAs(const char *path, int flags, mode_t mode, uid_t user, gid_t group,
               unsigned options)
 {
-    __typeof__(virFileOpenAs) *next = dlsym(RTLD_NEXT, "virFileOpenAs");
+    typeof(virFileOpenAs) *next = dlsym(RTLD_NEXT, "virFileOpenAs");
     int fd = next(path, flags, mode, user, group, options), ends[2];
     int size = strstr(path, "/restore-") != NULL ? buffer_for(path) : 0;
     pthread_t thread;

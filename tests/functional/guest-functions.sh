@@ -29,7 +29,7 @@ guest_build() {
 
 # An archive that follows another one replaces its files.
 guest_initrd() {
-    gcc -std=gnu11 -O2 -static -pthread -o init "$1" || fail "no guest"
+    gcc -std=gnu23 -O2 -static -pthread -o init "$1" || fail "no guest"
     python3 - <<'PYTHON' | cat "$GUEST_DIR/initrd" - >initrd
 import sys
 

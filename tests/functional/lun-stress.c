@@ -28,7 +28,7 @@ yes(void *opaque, GError **error)
     return true;
 }
 
-_Noreturn static void
+[[noreturn]] static void
 die(const char *what, const GError *error)
 {
     fprintf(stderr, "lun-stress: %s: %s\n", what,

@@ -155,7 +155,7 @@ transfer(qm_store *s, bool write, int chunk, uint8_t *buf)
 static void
 image(const char *a, const char *b)
 {
-    static _Alignas(4096) uint8_t sent[CHUNK], seen[CHUNK];
+    static alignas(4096) uint8_t sent[CHUNK], seen[CHUNK];
     g_autoptr(qm_vault) source = open_vault(a), destination = open_vault(b);
     uint64_t id = acquire(source).image_id + 1;
     qm_store *out = NULL, *in;

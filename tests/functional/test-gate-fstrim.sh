@@ -19,7 +19,7 @@ begin "$@"
 
 # An archive that follows another one replaces its files.
 make_initrd() {
-    gcc -std=gnu11 -O2 -static -o init "$QM_SRC/tests/functional/fstrim-init.c" ||
+    gcc -std=gnu23 -O2 -static -o init "$QM_SRC/tests/functional/fstrim-init.c" ||
         fail "no guest"
     python3 - <<'PYTHON' | cat "$GUEST/initrd" - >initrd
 import sys

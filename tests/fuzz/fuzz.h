@@ -8,7 +8,6 @@
  * format, and aborts when a promise of the reader is broken (what it accepts
  * comes out again the same, no memory is left, a failure has its error).
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -15,7 +15,6 @@
  * each timer interrupt and while it drives the disk, and "W" after each write.
  * WORKING does that too, and dirties 4 MiB a second.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -43,7 +42,7 @@ struct block {
     char rest[BLOCK - 68];
 } __attribute__((packed));
 
-_Static_assert(sizeof(struct block) == BLOCK, "a block of the log");
+static_assert(sizeof(struct block) == BLOCK, "a block of the log");
 
 static struct block block;
 static uint32_t memory[FILLED / 4];

@@ -65,7 +65,7 @@ has_mark() {
 
 _tour_disk() {
     mkdir -p "$TMPDIR/esp/efi/boot"
-    gcc -std=gnu11 -O1 -Wall -Wextra -Werror -ffreestanding -fpie -fno-stack-protector \
+    gcc -std=gnu23 -O1 -Wall -Wextra -Werror -ffreestanding -fpie -fno-stack-protector \
         -fno-asynchronous-unwind-tables -fno-ident -mno-red-zone -mgeneral-regs-only \
         -c -o "$TMPDIR/guest.o" "$QM_SRC/tests/host/uefi-guest.c" &&
         ld -m i386pep --subsystem 10 -s -e run -o "$TMPDIR/esp/efi/boot/bootx64.efi" \

@@ -8,7 +8,6 @@
  *
  * N is kept in a UEFI variable.  It obeys the power button of a Q35 machine.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

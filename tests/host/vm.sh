@@ -35,7 +35,7 @@ vm_build() {
 }
 
 vm_build_small() {
-    mkdir -p "$VM_CACHE" && gcc -m32 -std=gnu11 -O1 -Wall -Wextra -Werror -ffreestanding \
+    mkdir -p "$VM_CACHE" && gcc -m32 -std=gnu23 -O1 -Wall -Wextra -Werror -ffreestanding \
         -fno-pie -fno-stack-protector -fno-asynchronous-unwind-tables \
         -mgeneral-regs-only -nostdlib -static -no-pie \
         -Wl,--build-id=none,-Ttext-segment=0x100000,-z,noexecstack \

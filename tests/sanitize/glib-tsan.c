@@ -9,9 +9,9 @@
 #include <glib.h>
 #include <sanitizer/tsan_interface.h>
 
-#define REAL(name) ((__typeof__(&name)) dlsym(RTLD_NEXT, #name))
+#define REAL(name) ((typeof(&name)) dlsym(RTLD_NEXT, #name))
 #define REAL_OF(name)                                                          \
-    static __typeof__(&name) real;                                             \
+    static typeof(&name) real;                                                 \
     if (real == NULL)                                                          \
     real = REAL(name)
 

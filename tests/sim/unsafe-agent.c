@@ -10,7 +10,7 @@
 #include <libvirt/virterror.h>
 #include <quickmig/lifecycle.h>
 
-#define WRAP(name) __typeof__(name) __real_##name, __wrap_##name
+#define WRAP(name) typeof(name) __real_##name, __wrap_##name
 
 WRAP(qm_lifecycle_owner);
 WRAP(qm_lifecycle_decide);

@@ -16,18 +16,18 @@ static qm_engine engine = {.record.state = QM_STATE_RUNNING};
 static qm_vm_state guest;
 static bool hangs;
 
-__typeof__(qm__engine_uuid) __wrap_qm__engine_uuid;
-__typeof__(qm__cluster_quorate) __wrap_qm__cluster_quorate;
-__typeof__(qm__vault_acquired) __wrap_qm__vault_acquired;
-__typeof__(qm__fencing_right) __wrap_qm__fencing_right;
-__typeof__(qm__qemu_locks_find_lost) __wrap_qm__qemu_locks_find_lost;
-__typeof__(qm__qemu_locks_renew) __wrap_qm__qemu_locks_renew;
-__typeof__(qm__vm_remote_disks) __wrap_qm__vm_remote_disks;
-__typeof__(qm__vm_get_state) __wrap_qm__vm_get_state;
-__typeof__(qm__vm_wake) __wrap_qm__vm_wake;
-__typeof__(qm__vm_suspend) __wrap_qm__vm_suspend;
-__typeof__(qm__vm_resume) __wrap_qm__vm_resume;
-__typeof__(qm__disks_all_gated) __wrap_qm__disks_all_gated;
+typeof(qm__engine_uuid) __wrap_qm__engine_uuid;
+typeof(qm__cluster_quorate) __wrap_qm__cluster_quorate;
+typeof(qm__vault_acquired) __wrap_qm__vault_acquired;
+typeof(qm__fencing_right) __wrap_qm__fencing_right;
+typeof(qm__qemu_locks_find_lost) __wrap_qm__qemu_locks_find_lost;
+typeof(qm__qemu_locks_renew) __wrap_qm__qemu_locks_renew;
+typeof(qm__vm_remote_disks) __wrap_qm__vm_remote_disks;
+typeof(qm__vm_get_state) __wrap_qm__vm_get_state;
+typeof(qm__vm_wake) __wrap_qm__vm_wake;
+typeof(qm__vm_suspend) __wrap_qm__vm_suspend;
+typeof(qm__vm_resume) __wrap_qm__vm_resume;
+typeof(qm__disks_all_gated) __wrap_qm__disks_all_gated;
 
 const uint8_t *
 __wrap_qm__engine_uuid(const qm_engine *e)

@@ -24,7 +24,7 @@
 #define HUGE_MAP (UINT64_C(64) << 20) /* a sanitizer's */
 #define PLACE    "################################################"
 
-G_STATIC_ASSERT(sizeof PLACE - 1 == LENGTH);
+static_assert(sizeof PLACE - 1 == LENGTH);
 
 static volatile char masked[LENGTH];
 

@@ -18,8 +18,8 @@ static const char *const facts[] = {
     "saving", "savable", "asked", "stuck",   "repeated",
     "late",   "patient", "time",  "seconds", "postponable",
 };
-G_STATIC_ASSERT(1 << G_N_ELEMENTS(obstacles) == QM_OBSTACLE_END);
-G_STATIC_ASSERT(1 << G_N_ELEMENTS(facts) == QM_IS_END);
+static_assert(1 << G_N_ELEMENTS(obstacles) == QM_OBSTACLE_END);
+static_assert(1 << G_N_ELEMENTS(facts) == QM_IS_END);
 
 static const char *const steps[] = {
     [QM_STEP_OPEN] = "open",

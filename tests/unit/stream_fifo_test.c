@@ -100,7 +100,7 @@ end_job(fixture *f)
 }
 
 /* Ends a child without valgrind's view of what it shares with its parent. */
-G_GNUC_NORETURN static void
+[[noreturn]] static void
 leave(int status)
 {
     char text[] = {(char) ('0' + status), '\0'};

@@ -7,7 +7,6 @@
 #include "config.h"
 #include "unit.h"
 #include <sched.h>
-#include <stdbool.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <glib.h>

@@ -8,7 +8,6 @@
  * its disks: with virsh attach-device, virt-manager, setvcpus.  Its next boot
  * knows nothing of it.  Media in drives are nobody's business.  Pure.
  */
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 /* A line each, "interface 52:54:00:aa:bb:cc is new"; never NULL.  @xml: the

@@ -7,7 +7,6 @@
  * libvirt's security labels of disks.  @model is "dac", which decides who owns
  * the files, or "selinux".  Pure.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 /* Does @xml leave the label of disk @target to libvirt's defaults?  @chain: and

@@ -8,7 +8,6 @@
  * can do without: media in drives, the address that its display listens on, the
  * processors and NUMA nodes that it is pinned to.  Pure.
  */
-#include <stdbool.h>
 #include <glib.h>
 #include "domain/disks.h"
 

@@ -3,7 +3,6 @@
 #ifndef QM_GENID_H
 #define QM_GENID_H
 
-#include <stdbool.h>
 #include <quickmig/error.h>
 
 /* Rewrites the XML of a saved guest so that a restore keeps its VM generation

@@ -3,8 +3,6 @@
 #ifndef QM_IDENTITY_H
 #define QM_IDENTITY_H
 
-#include <stdbool.h>
-
 /* @xml for another VM called @name: with a new UUID, and without the addresses,
  * ports and host files that two VMs cannot share.  Its disks stay.  NULL: it
  * does not parse.  The caller frees. */

@@ -7,7 +7,6 @@
  * What virt-v2v tells of a VM, and writes for it, is for any host with KVM and
  * a screen.  This makes it one for this host.  Pure.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef struct {

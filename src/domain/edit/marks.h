@@ -8,7 +8,6 @@
  * ever stored in a vault.  Pure; callers free the results.
  */
 #include <quickmig/error.h>
-#include <stdbool.h>
 
 #define QM_MARK_COPY    "urn:quickmig:working-copy:1" /* on the definition */
 #define QM_MARK_RUNNING "urn:quickmig:running:1"      /* on the live domain */

@@ -7,7 +7,6 @@
  * Networks that have another name on some node: "n3:br5=br7 n2:lan=guests".
  * Pure.
  */
-#include <stdbool.h>
 #include <glib.h>
 #include <quickmig/error.h>
 

@@ -7,7 +7,6 @@
  * The file that a resource's parameter "config" names.  The definition in the
  * vault has a mark that says which version of the file it was made from.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 #include <quickmig/names.h>

@@ -10,7 +10,6 @@
  * In the cluster no domain has a definition.
  */
 #include <quickmig/error.h>
-#include <stdbool.h>
 
 /* Says so in @xml.  @ret_xml NULL: @xml will do as it is. */
 bool qm__tpm_keep_text(const char *xml, char **ret_xml, GError **error);

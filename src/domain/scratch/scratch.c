@@ -44,7 +44,7 @@ qm__scratch_uuid(qm_scratch_kind kind, uint8_t *ret_uuid)
 {
     uint32_t host = g_str_hash(g_get_host_name());
 
-    G_STATIC_ASSERT(sizeof uuid_prefix + 1 + sizeof host == QM_UUID_LEN);
+    static_assert(sizeof uuid_prefix + 1 + sizeof host == QM_UUID_LEN);
     memcpy(ret_uuid, uuid_prefix, sizeof uuid_prefix);
     ret_uuid[sizeof uuid_prefix] = (uint8_t) kind;
     memcpy(ret_uuid + sizeof uuid_prefix + 1, &host, sizeof host);

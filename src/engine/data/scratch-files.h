@@ -7,7 +7,6 @@
 #define QM_SCRATCH_FILES_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Creates a directory for them.  It lasts as long as the data job's lock.

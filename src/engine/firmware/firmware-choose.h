@@ -7,7 +7,6 @@
  * A guest is about to be booted: with this node's UEFI variables and TPM state,
  * or with the vault's copy?  Pure; tests/model/firmware.pml asks it, too.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct {

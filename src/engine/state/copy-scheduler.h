@@ -13,7 +13,6 @@
  * that cannot use the scheduler waits for nobody.
  */
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef enum {

@@ -7,7 +7,6 @@
  * RUN/vm/UUID/disk-move: what disk-move.c needs after its process has died.  It
  * is lost with the node, and so is the QEMU that it is about.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

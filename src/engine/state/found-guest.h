@@ -7,7 +7,6 @@
  * A guest that a probe has found under libvirt, and reported as running, but
  * that has not been adopted yet.  Its resource is responsible for it.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include "virt/vm.h"
 

@@ -6,7 +6,6 @@
 /*
  * Work that may hang, in a thread of its own.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef struct {

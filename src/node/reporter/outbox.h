@@ -6,7 +6,6 @@
 /*
  * Sends the notifications and heartbeats that are due.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef struct {

@@ -7,7 +7,6 @@
 #define QM_BACKUP_LABEL_H
 
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct {

@@ -6,7 +6,6 @@
 /*
  * A temporary directory for images that are extracted from a backup.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 #define QM_WORK_PARENT "/var/tmp"

@@ -158,7 +158,7 @@ qm__storage_snapshot_change(qm_session *s, const qm_snapshot_request *request,
                             qm_snapshot_result *ret, GError **error)
 {
     static const struct {
-        __typeof__(create) *run;
+        typeof(create) *run;
         const char *before, *after; /* its name, in the history */
     } actions[] = {
         [QM_SNAPSHOT_CREATE] = {create, "snapshot ", " created"},

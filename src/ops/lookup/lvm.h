@@ -6,7 +6,6 @@
 /*
  * Logical volumes, as this host's kernel and LVM report them.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

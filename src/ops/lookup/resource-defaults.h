@@ -6,7 +6,6 @@
 /*
  * What to configure for a VM of a given size.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 #include "domain/hardware.h"

@@ -7,7 +7,6 @@
  * A reliable, private connection between two processes on different nodes: a
  * corosync process group of their own, with sealed messages (hints/seal.h).
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

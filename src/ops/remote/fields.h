@@ -10,7 +10,6 @@
  * not change.  Zero members are left out: an older node fails only on a new
  * member that is in use.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <quickmig/error.h>
 

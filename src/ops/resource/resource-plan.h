@@ -7,7 +7,6 @@
  * Plans a VM's cluster configuration (pacemaker/edit/vm-config.h) and its
  * timeouts.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/vault.h>
 #include "config/params.h"

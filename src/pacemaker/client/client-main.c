@@ -44,7 +44,7 @@ static const struct {
     {"serve", "SOCKET", 1, 1, client_serve},
 };
 
-static G_GNUC_NORETURN void
+[[noreturn]] static void
 run(int (*request)(char **args), char **args)
 {
     int rc;

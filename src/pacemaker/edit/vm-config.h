@@ -7,7 +7,6 @@
  * The cluster configuration of one VM (resource, constraints, quickmigd's
  * clone), as CIB XML and as equivalent crm and pcs commands.  Pure.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

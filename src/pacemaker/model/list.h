@@ -9,12 +9,11 @@
  * Everything lives as long as its model.
  */
 #include <quickmig/error.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/each.h"
 
 #define QM_EACH(item, list)                                                    \
-    for (__auto_type item = (list); item != NULL; item = item->next)
+    for (auto item = (list); item != NULL; item = item->next)
 
 /* Either may be NULL. */
 static inline bool

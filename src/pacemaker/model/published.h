@@ -20,7 +20,6 @@
  *   quickmig-rating-RES     score of a node that takes it (rating/spread.h)
  */
 #include <quickmig/error.h>
-#include <stdbool.h>
 #include "cib-model.h"
 
 #define QM_TOLD_FACTS      "quickmig-facts"

@@ -6,7 +6,6 @@
 /*
  * What Pacemaker would do to one resource, and why.
  */
-#include <stdbool.h>
 #include <glib.h>
 
 typedef enum {

@@ -7,7 +7,6 @@
  * librados and librbd, loaded when they are first needed.  quickmig does not
  * link them, so hosts without Ceph neither install nor load them.
  */
-#include <stdbool.h>
 #include <rados/librados.h>
 #include <rbd/librbd.h>
 #include <quickmig/error.h>
@@ -31,8 +30,8 @@
     X(watchers_list_cleanup)
 /* clang-format on */
 
-#define QM_RADOS_MEMBER(name) __typeof__(rados_##name) *name;
-#define QM_RBD_MEMBER(name)   __typeof__(rbd_##name) *name;
+#define QM_RADOS_MEMBER(name) typeof(rados_##name) *name;
+#define QM_RBD_MEMBER(name)   typeof(rbd_##name) *name;
 
 typedef struct {
     QM_RADOS_FUNCTIONS(QM_RADOS_MEMBER)

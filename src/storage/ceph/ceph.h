@@ -10,7 +10,6 @@
  * Other errors: NOT_FOUND, AUTH, NO_SPACE, CONFLICT (a guard did not hold),
  * UNSUPPORTED (no library), IO.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

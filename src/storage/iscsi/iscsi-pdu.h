@@ -7,7 +7,6 @@
  * Where the fields of an iSCSI PDU are (RFC 7143, section 11).  Only what an
  * initiator without error recovery needs.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -16,7 +16,7 @@
 #include <iscsi/iscsi.h>
 #include "libiscsi-tap.h"
 
-static _Thread_local qm_tap *active;
+static thread_local qm_tap *active;
 
 /* libiscsi reads the data of a Data-In with readv(), all but the padding. */
 static void

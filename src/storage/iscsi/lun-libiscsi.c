@@ -43,9 +43,9 @@ typedef struct {
     bool waited_for; /* who asked is gone when the link is */
 } call;
 
-G_STATIC_ASSERT(sizeof(struct scsi_iovec) == sizeof(struct iovec));
-G_STATIC_ASSERT(offsetof(struct scsi_iovec, iov_len) ==
-                offsetof(struct iovec, iov_len));
+static_assert(sizeof(struct scsi_iovec) == sizeof(struct iovec));
+static_assert(offsetof(struct scsi_iovec, iov_len) ==
+              offsetof(struct iovec, iov_len));
 
 static libiscsi_link *
 self(const qm_link *link)
@@ -336,7 +336,7 @@ hold_packets(const qm_link *link, int on)
 
 /* libiscsi's last error is that it cannot reconnect; the cause is the one
  * before.  Its log function has no context. */
-static _Thread_local char last_error[256], cause[sizeof last_error];
+static thread_local char last_error[256], cause[sizeof last_error];
 
 static void
 note_error(int level, const char *message)

@@ -7,7 +7,6 @@
  * The ways to a target: numeric addresses ("10.0.0.5:3260", "[fd00::5]:3260"),
  * in the order in which they are to be tried.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
 

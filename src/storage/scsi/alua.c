@@ -87,7 +87,7 @@ const qm_scsi_request qm__lun_ask_groups = {
     .direction = SCSI_XFER_READ,
     .length = QM_LUN_GROUPS,
     .short_ok = true};
-G_STATIC_ASSERT((QM_LUN_GROUPS & 0xff) == 0);
+static_assert((QM_LUN_GROUPS & 0xff) == 0);
 
 static bool
 parse_groups(qm_lun *lun, const uint8_t *answer, uint32_t length,

@@ -6,7 +6,6 @@
 /*
  * Asymmetric access: a target says by which of its ports a LUN is reached best.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "lun.h"

@@ -12,7 +12,7 @@ build_tools() {
     exec {fd}>"$LAB_CACHE/lock"
     flock "$fd"
     if [[ ! -x $LABNS || $LAB_SRC/src/labns.c -nt $LABNS ]]; then
-        gcc -std=gnu11 -O2 -Wall -Wextra -Werror -static -o "$LABNS.new" \
+        gcc -std=gnu23 -O2 -Wall -Wextra -Werror -static -o "$LABNS.new" \
             "$LAB_SRC/src/labns.c"
         mv "$LABNS.new" "$LABNS"
     fi
@@ -26,7 +26,7 @@ build_helper() { # NAME GCC_OPTION...
     cached=$LAB_CACHE/$1-$(cat "$LAB_SRC/src/$1"* | sha1sum | cut -c1-12)
     cached+=${QM_RELEASE:+-$QM_RELEASE}
     if [[ ! -e $cached ]]; then
-        gcc -std=gnu11 -O1 -Wall -Wextra -Werror -o "$cached.$$" \
+        gcc -std=gnu23 -O1 -Wall -Wextra -Werror -o "$cached.$$" \
             "$LAB_SRC/src/$1"*.c "${@:2}"
         mv "$cached.$$" "$cached"
     fi

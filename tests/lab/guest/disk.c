@@ -36,7 +36,7 @@ struct block {
     uint32_t previous_crc; /* of block seq - 1; 0: none */
     uint64_t fill[(GUEST_BLOCK - 72) / 8];
 };
-_Static_assert(sizeof(struct block) == GUEST_BLOCK, "block layout");
+static_assert(sizeof(struct block) == GUEST_BLOCK, "block layout");
 
 struct disk {
     const char *name;

@@ -7,7 +7,6 @@
 #ifndef LAB_GUEST_H
 #define LAB_GUEST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

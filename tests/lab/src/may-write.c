@@ -10,7 +10,6 @@
  */
 #include <err.h>
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <iscsi/iscsi.h>

@@ -10,7 +10,6 @@
 #define FUSE_USE_VERSION 312
 #include <fuse_lowlevel.h>
 #include <glib.h>
-#include <stdbool.h>
 
 extern struct fuse_session *session;
 

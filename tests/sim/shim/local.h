@@ -3,7 +3,6 @@
 #ifndef SIM_LOCAL_H
 #define SIM_LOCAL_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 bool sim_is_local(dev_t device);

@@ -21,7 +21,7 @@
 #include "wire.h"
 
 /* The reply has the files for input and output, NAME=VALUE..., and argv. */
-static _Noreturn void
+[[noreturn]] static void
 exec_job(const char *id)
 {
     char **r = sim_call(FIELDS("sim.exec", id, NUMBER(getpid())));
@@ -37,7 +37,7 @@ exec_job(const char *id)
     err(127, "%s", r[0]);
 }
 
-static _Noreturn void
+[[noreturn]] static void
 supervise(const char *id)
 {
     int status;
@@ -76,7 +76,7 @@ be_init(const char *node, const char *directory)
 }
 
 /* quickmig finds it by its arguments, and looks at its open files. */
-static _Noreturn void
+[[noreturn]] static void
 be_qemu(char **argv)
 {
     for (; *argv != NULL; argv++)

@@ -14,7 +14,7 @@
 
 /* --- replies and errors -------------------------------------------------- */
 
-static __thread virError last;
+static thread_local virError last;
 
 static char **
 checked(char **reply)

@@ -37,7 +37,7 @@ typedef struct {
 } timer;
 
 /* This thread's latest series of expired timers of about one length. */
-static __thread struct {
+static thread_local struct {
     int64_t length, count;
 } series;
 

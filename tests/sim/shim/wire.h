@@ -10,7 +10,6 @@
  */
 #include <dlfcn.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 
@@ -62,7 +61,7 @@ void sim_unsupported(const char *function);
 /* The function that a preloaded one replaces. */
 #define REAL(name)                                                             \
     ({                                                                         \
-        static __typeof__(name) *real_;                                        \
+        static typeof(name) *real_;                                            \
         if (real_ == NULL)                                                     \
             real_ = dlsym(RTLD_NEXT, #name);                                   \
         real_;                                                                 \

@@ -8,7 +8,6 @@
  * another node's QEMU uses.  The caller holds the VM's lock.
  */
 #include <glib.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Only for a QEMU that will never run again.  False: some are not shielded. */

@@ -8,7 +8,6 @@
  * that the kernel has attached (vm/UUID/reserved, see base/runtime.h).  No
  * process holds such a reservation: whoever wants to know looks at the LUN.
  */
-#include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 

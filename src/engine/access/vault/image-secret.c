@@ -19,8 +19,8 @@
 
 #define MARK_PLAIN "plain" /* in an offer: the state is not encrypted */
 
-_Static_assert(sizeof(((qm_offer *) NULL)->key_mark) == QM_KEY_MARK_MAX,
-               "a mark does not fit into an offer");
+static_assert(sizeof(((qm_offer *) NULL)->key_mark) == QM_KEY_MARK_MAX,
+              "a mark does not fit into an offer");
 
 bool
 qm__engine_need_key(qm_engine *e, GError **error)
