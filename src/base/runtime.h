@@ -25,6 +25,7 @@
  *   gate/UUID-vda.vhost.sock  the same for vhost-user
  *   gate/UUID-vda.control   control socket, root, 0600
  *   lun/…              one login a node and LUN (lock files)
+ *   verdicts/NAME      see pacemaker/cluster-noted.c
  *   copies.lock        which copy has the link; see copy-scheduler.c
  *   turn/UUID          whose memory is copied, or waits for that; see queue.h
  *   stop-params/RESOURCE  see resource-agents/stop-params.c

@@ -3,15 +3,20 @@
 /*
  * Keeps the verdicts (verdict.c) in /var/lib/quickmig/nodes/NAME: they outlast
  * Pacemaker's status, its history and its configuration.  The reporter judges a
- * fencing when it happens; without one, the first start does.
+ * fencing when it happens; without one, the first start does.  While /var is
+ * full or read-only, the current verdicts are in /run/quickmig/verdicts.
  *
  * Invariant: the cluster is read after the notes and under their lock, so a
  * boot is never judged by a status from before it was noted.
  */
 #include "config.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include "base/fail.h"
+#include "base/fd.h"
 #include "base/key-file.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -24,6 +29,7 @@
 #define PATIENCE                                                               \
     (2 * QM_S) /* of an action, with another holder of the lock                \
                 */
+#define LOCK_POLL (10 * QM_MS)
 
 static const qm_key keys[] = {
     QM_KEY("id", qm_verdict, boot),
@@ -45,22 +51,33 @@ static const qm_key keys[] = {
 
 /* --- the files ----------------------------------------------------------- */
 
+typedef enum { IN_VAR, IN_RUN } place;
+
 static char *
-notes_dir(void)
+notes_dir(place where)
 {
-    return g_build_filename(qm__state_dir(), "nodes", NULL);
+    return where == IN_VAR ? g_build_filename(qm__state_dir(), "nodes", NULL)
+                           : g_build_filename(qm__run_dir(), "verdicts", NULL);
 }
 
 /* Pacemaker ignores the case of node names. */
 static char *
-path_of(const char *node)
+path_of(place where, const char *node)
 {
-    g_autofree char *dir = notes_dir(), *lower = g_ascii_strdown(node, -1);
+    g_autofree char *dir = notes_dir(where), *lower = g_ascii_strdown(node, -1);
     g_autofree char *name = g_uri_escape_string(lower, NULL, FALSE);
 
     if (*name == '.')
         *name = '_';
     return g_build_filename(dir, name, NULL);
+}
+
+static bool
+has_overflow(const char *node)
+{
+    g_autofree char *path = path_of(IN_RUN, node);
+
+    return access(path, F_OK) == 0;
 }
 
 static void
@@ -75,11 +92,13 @@ qm_node_notes
 qm__notes_load(const char *node)
 {
     g_autoptr(GKeyFile) file = g_key_file_new();
-    g_autofree char *path = path_of(node);
+    g_autofree char *overflow = path_of(IN_RUN, node);
+    g_autofree char *path = path_of(IN_VAR, node);
     qm_node_notes n = {0};
 
     /* A damaged file says nothing, and is written again. */
-    if (g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL)) {
+    if (g_key_file_load_from_file(file, overflow, G_KEY_FILE_NONE, NULL) ||
+        g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL)) {
         read_verdict(file, NOW, &n.now);
         read_verdict(file, BEFORE, &n.before);
     }
@@ -97,30 +116,61 @@ text_of(const qm_node_notes *n)
 }
 
 static bool
-store(const char *node, const qm_node_notes *n, GError **error)
+write_notes(place where, const char *node, const char *text, GError **error)
 {
-    const qm_node_notes stored = qm__notes_load(node);
-    g_autofree char *path = path_of(node), *text = text_of(n),
-                    *before = text_of(&stored);
+    g_autofree char *dir = notes_dir(where), *path = path_of(where, node);
 
-    return strcmp(text, before) == 0 ||
-           g_file_set_contents_full(path, text, -1,
+    (void) mkdir(dir, 0700); /* the write reports what is wrong */
+    return g_file_set_contents_full(path, text, -1,
                                     G_FILE_SET_CONTENTS_CONSISTENT |
                                         G_FILE_SET_CONTENTS_DURABLE,
                                     0600, error);
 }
 
 static bool
-lock_notes(int64_t deadline, qm_lock **ret, GError **error)
+store(const char *node, const qm_node_notes *n, GError **error)
 {
-    g_autofree char *dir = notes_dir();
-    g_autofree char *path = g_build_filename(dir, ".lock", NULL);
+    const qm_node_notes stored = qm__notes_load(node);
+    g_autofree char *overflow = path_of(IN_RUN, node);
+    g_autofree char *text = text_of(n), *before = text_of(&stored);
+    bool unchanged = strcmp(text, before) == 0, overflows = has_overflow(node);
 
-    if (g_mkdir_with_parents(dir, 0700) != 0)
-        return qm__fail(error, QM_ERROR_IO, "creating %s: %s", dir,
+    if (unchanged && !overflows)
+        return true;
+    if (write_notes(IN_VAR, node, text, NULL) &&
+        (!overflows || unlink(overflow) == 0))
+        return true;
+    return unchanged || write_notes(IN_RUN, node, text, error);
+}
+
+/* The directory itself is locked, which works on a read-only file system. */
+typedef qm_fd notes_lock;
+
+static void
+unlock_notes(notes_lock lock)
+{
+    (void) flock(lock, LOCK_UN); /* a child forked meanwhile shares it */
+    qm__fd_close(lock);
+}
+G_DEFINE_AUTO_CLEANUP_FREE_FUNC(notes_lock, unlock_notes, -1)
+
+static bool
+lock_notes(int64_t deadline, notes_lock *ret, GError **error)
+{
+    g_autofree char *dir = notes_dir(IN_VAR);
+    g_auto(qm_fd) fd = -1;
+
+    if (g_mkdir_with_parents(dir, 0700) != 0 ||
+        (fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+        return qm__fail(error, QM_ERROR_IO, "opening %s: %s", dir,
                         g_strerror(errno));
-    return qm__lock_take(path, "the verdicts on fencings", deadline, ret,
-                         error);
+    while (flock(fd, LOCK_EX | LOCK_NB) != 0)
+        if (!qm__poll_again(LOCK_POLL, deadline))
+            return qm__fail(error, QM_ERROR_BUSY,
+                            "another process holds the lock of %s", dir);
+    *ret = fd;
+    fd = -1;
+    return true;
 }
 
 /* --- one step ------------------------------------------------------------ */
@@ -159,7 +209,7 @@ bool
 qm__notes_inquire(qm_inquiry *q, int64_t deadline, GError **error)
 {
     g_autoptr(GHashTable) histories = NULL;
-    g_autoptr(qm_lock) lock = NULL;
+    g_auto(notes_lock) lock = -1;
     const qm_verdict *verdict;
     qm_sighting s = {0};
     qm_node_notes n;
@@ -178,7 +228,7 @@ qm__notes_inquire(qm_inquiry *q, int64_t deadline, GError **error)
     if (n.now.fate < QM_FATE_UNPROVEN && s.standing != QM_STANDING_REMOVED &&
         s.standing != QM_STANDING_SHUT_DOWN && s.standing != QM_STANDING_MEMBER)
         q->unstored = (qm_node_notes){0}; /* nothing to keep */
-    else if (lock == NULL || !store(q->node, &n, NULL))
+    else if (lock < 0 || !store(q->node, &n, NULL))
         q->unstored = n;
     verdict = qm__verdict_on(&n, q->boot, &s);
     q->verdict = verdict != NULL ? *verdict : (qm_verdict){0};
@@ -252,7 +302,7 @@ bool
 qm__notes_update(qm_watch *w, int64_t deadline, GError **error)
 {
     g_autoptr(GHashTable) histories = NULL, boots = NULL;
-    g_autoptr(qm_lock) lock = NULL;
+    g_auto(notes_lock) lock = -1;
     g_autoptr(qm_cib) cib = NULL;
     qm_sbd sbd = qm__sbd_read();
     cluster_view c;
@@ -278,6 +328,8 @@ is_current(const qm_cib *cib, const char *node)
     const char *boot = qm__cib_transient(cib, node, QM_ATTRIBUTE_BOOT);
     const qm_verdict v = qm__notes_load(node).now;
 
+    if (has_overflow(node))
+        return false;
     switch (qm__standing(cib, node)) {
     case QM_STANDING_MEMBER:
         return v.fate == QM_FATE_UP &&
@@ -306,16 +358,13 @@ qm__notes_refresh(const qm_cib *cib, int64_t deadline)
         qm__info("cannot record the nodes' states: %s", why->message);
 }
 
-void
-qm__notes_unwatch(int64_t deadline)
+static void
+unwatch_in(place where)
 {
-    g_autofree char *path = notes_dir();
-    g_autoptr(qm_lock) lock = NULL;
-    g_autoptr(GDir) dir = NULL;
+    g_autofree char *path = notes_dir(where);
+    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
     const char *name;
 
-    (void) lock_notes(deadline, &lock, NULL); /* this only withdraws trust */
-    dir = g_dir_open(path, 0, NULL);
     while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
         g_autofree char *node = g_uri_unescape_string(name, NULL);
         qm_node_notes n = qm__notes_load(node != NULL ? node : "");
@@ -324,6 +373,16 @@ qm__notes_unwatch(int64_t deadline)
             continue;
         n.now.fate = QM_FATE_UNWATCHED;
         (void) store(node, &n,
-                     NULL); /* Pacemaker is gone: nothing else to do */
+                     NULL); /* Pacemaker is gone: nothing else helps */
     }
+}
+
+void
+qm__notes_unwatch(int64_t deadline)
+{
+    g_auto(notes_lock) lock = -1;
+
+    (void) lock_notes(deadline, &lock, NULL); /* this only withdraws trust */
+    unwatch_in(IN_VAR);
+    unwatch_in(IN_RUN);
 }
