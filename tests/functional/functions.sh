@@ -42,7 +42,7 @@ QM_SRC=${QM_SRC:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)}
 QM_BUILD=${QM_BUILD:-$QM_SRC/build}
 TMPDIR=${TMPDIR:-/tmp}
 export QM_SRC QM_BUILD TMPDIR
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export QM_PCMK_PROGRAM=$QM_BUILD/src/pacemaker/quickmig-pcmk
 export TGT_PORTAL=127.0.0.1:3260
 TGT_PID='' TGT_LINK=lo

@@ -9,7 +9,7 @@
 LAB_CACHE=${QM_LAB_CACHE:-$LAB_SRC/.cache}
 LABNS=$LAB_CACHE/labns
 # A node has the PATH of a host as it was installed, not that of who calls.
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 # Whoever waits for something says how long it takes at most on a usual machine;
 # there are slower ones, of which tests/run knows by how much, and a limit is
