@@ -21,6 +21,7 @@ src/base/spawn.c
 src/engine/access/iscsi/gate-start.c
 src/engine/job-record.c
 src/node/runner.c
+src/node/task.c
 src/send/cancel-send.c
 src/send/import.c
 src/send/virt-host.c
