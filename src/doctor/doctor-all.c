@@ -35,10 +35,13 @@ examine(const qm_op_context *caller, const void *request, void *ret,
 
     cli_patient_gather(&ctx, &patient);
     findings = cli_examine(&patient, &skipped);
-    QM_EACH_IN (const cli_finding, f, findings)
-        g_strv_builder_add_many(texts, f->check->name,
-                                cli_severity_name(f->severity), f->subject,
-                                f->text, f->mend != NULL ? f->mend : "", NULL);
+    QM_EACH_IN (const cli_finding, f, findings) {
+        const char *fields[] = {f->check->name, cli_severity_name(f->severity),
+                                f->subject, f->text, f->mend ?: ""};
+
+        for (size_t i = 0; i < G_N_ELEMENTS(fields); i++)
+            g_strv_builder_add(texts, fields[i]);
+    }
     ((answer *) ret)->findings = g_strv_builder_end(texts);
     cli_patient_clear(&patient);
     return true;
