@@ -230,7 +230,7 @@ failover_of(const qm_failover_status *f)
 static bool
 is_explained(const qm_outage *down)
 {
-    return down->blocker != NULL &&
+    return down->blocker != NULL && !down->blocker->each_node &&
            down->blocker->kind < QM_BLOCKER_UNMANAGED &&
            down->failures->len == 0;
 }

@@ -365,6 +365,16 @@ qm__cluster_tell(const char *name, const char *value, int64_t deadline,
 }
 
 bool
+qm__node_end_transient_standby(const char *node, int64_t deadline,
+                               GError **error)
+{
+    const char *argv[] = {"attrd_updater", "--node",   node, "--name",
+                          "standby",       "--delete", NULL};
+
+    return run_tool(argv, "delete a node attribute", deadline, NULL, error);
+}
+
+bool
 qm__cluster_tell_private(const char *name, const char *value, int64_t deadline,
                          GError **error)
 {

@@ -78,6 +78,10 @@ bool qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error);
 bool qm__cluster_publish_released(qm_cluster *c, const uint8_t *vm_uuid,
                                   uint64_t generation, int64_t deadline,
                                   GError **error);
+/* A standby attribute with the lifetime "reboot" overrides the permanent one,
+ * whatever its value. */
+bool qm__node_end_transient_standby(const char *node, int64_t deadline,
+                                    GError **error);
 /* Sets a transient attribute of this node; @value NULL: removes it. */
 bool qm__cluster_tell(const char *name, const char *value, int64_t deadline,
                       GError **error);

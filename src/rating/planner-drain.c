@@ -145,7 +145,7 @@ hinted(const job *j)
 {
     qm_simulation *s = qm__simulation_copy(j->p->base);
 
-    qm__draft_standby(qm__simulation_edit(s), j->node, true);
+    qm__simulation_standby(s, j->node, true);
     QM_EACH_IN (const char, vm, j->vms) {
         const char *next = qm__spread_next(j->p->spread, vm);
 
@@ -291,7 +291,7 @@ drain(job *j, GArray *moves, const GPtrArray *moved, qm_simulation **ret,
 
     if (!migrate_alone(j, moves, &s, error))
         return false;
-    qm__draft_standby(qm__simulation_edit(s), j->node, true);
+    qm__simulation_standby(s, j->node, true);
     pinned = constrain(s, moves, false);
     g_ptr_array_extend(pinned, j->kept, NULL, NULL);
     if (moved != NULL)
@@ -315,7 +315,7 @@ try_standby(const job *j, qm_simulation **ret, GError **error)
 {
     g_autoptr(qm_simulation) s = qm__simulation_copy(j->p->base);
 
-    qm__draft_standby(qm__simulation_edit(s), j->node, true);
+    qm__simulation_standby(s, j->node, true);
     if (!qm__simulation_step(s, error))
         return false;
     assess_drain(j, s);
@@ -428,7 +428,7 @@ qm__plan_undrain(const qm_planner *p, const char *node, GStrv vms,
     g_autoptr(GPtrArray) all = g_ptr_array_new();
 
     j.intent = (qm_intent){.vms = all, .to = node};
-    qm__draft_standby(qm__simulation_edit(s), node, false);
+    qm__simulation_standby(s, node, false);
     if (!qm__simulation_run(s, error))
         return false;
     for (char **vm = vms; *vm != NULL; vm++) {

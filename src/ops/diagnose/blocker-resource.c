@@ -128,6 +128,47 @@ missing_ticket(const subject *s)
 
 /* --- one node ------------------------------------------------------------ */
 
+/* A transient attribute overrides a permanent one. */
+static char *
+attribute_fix(const subject *s, const char *node, const char *name,
+              const char *change)
+{
+    return g_strdup_printf(
+        "crm_attribute --node %s --name '%s'%s %s", node, name,
+        qm__cib_transient(s->cib, node, name) != NULL ? " --lifetime reboot"
+                                                      : "",
+        change);
+}
+
+static const char *
+red_attribute(const qm_attr *attributes)
+{
+    QM_EACH (a, attributes)
+        if (g_str_has_prefix(a->name, "#health") &&
+            (g_ascii_strcasecmp(a->value, "red") == 0 ||
+             qm__cib_score(a->value) < 0))
+            return a->name;
+    return NULL;
+}
+
+static qm_blocker *
+unhealthy(const subject *s, const char *node)
+{
+    const qm_cib_node *n = qm__cib_node(s->cib, node);
+    const char *name = n != NULL ? red_attribute(n->attributes) : NULL;
+
+    QM_EACH (state, s->cib->states)
+        if (qm__same(state->name, node))
+            name = red_attribute(state->attributes) ?: name;
+    if (name == NULL || strchr(name, '\'') != NULL)
+        return qm__blocker_new(QM_BLOCKER_INELIGIBLE,
+                               g_strdup("node health is red"),
+                               g_strdup("cibadmin --query | grep '#health'"));
+    return qm__blocker_new(
+        QM_BLOCKER_INELIGIBLE, g_strdup_printf("node health is red (%s)", name),
+        attribute_fix(s, node, name, "--update green   # after the repair"));
+}
+
 static qm_blocker *
 node_state(const subject *s, const qm_status_node *n, const char *node)
 {
@@ -140,18 +181,19 @@ node_state(const subject *s, const qm_status_node *n, const char *node)
                      : n->online ? "shutting down"
                                  : "offline"),
             g_strdup_printf("systemctl start pacemaker   # on %s", node));
-    if (n->standby || n->standby_onfail)
+    if (n->standby_onfail)
+        return qm__blocker_new(
+            QM_BLOCKER_STANDBY, g_strdup("in standby after a failure"),
+            g_strdup_printf("crm_resource --cleanup --node %s", node));
+    if (n->standby)
         return qm__blocker_new(QM_BLOCKER_STANDBY, g_strdup("in standby"),
                                g_strdup_printf("quickmig undrain %s", node));
     if (n->maintenance)
         return qm__blocker_new(
             QM_BLOCKER_MAINTENANCE, g_strdup("in maintenance mode"),
-            g_strdup_printf(
-                "crm_attribute --node %s --name maintenance --delete", node));
+            attribute_fix(s, node, "maintenance", "--delete"));
     if (n->red && health != NULL && strcmp(health, "none") != 0)
-        return qm__blocker_new(QM_BLOCKER_INELIGIBLE,
-                               g_strdup("node health is red"),
-                               g_strdup("crm_mon -1A"));
+        return unhealthy(s, node);
     return NULL;
 }
 
@@ -277,7 +319,7 @@ colocation(const subject *s, const char *node)
                                 d->how == QM_APART ? "keeps it apart from"
                                                    : "keeps it with",
                                 d->other),
-                d->how == QM_APART
+                d->constraint != NULL
                     ? deletion("rsc_colocation", d->constraint)
                     : g_strdup_printf(
                           "crm_resource --constraints --resource %s", s->id));
@@ -372,20 +414,30 @@ explain(const subject *s, const char *const *failed)
                                                : "no node may run it: ");
 }
 
+static char *
+meta_fix(const subject *s, const char *name, const char *value)
+{
+    return g_strdup_printf("crm_resource --resource %s --meta --set-parameter "
+                           "%s --parameter-value %s",
+                           s->id, name, value);
+}
+
 static qm_blocker *
 unmanaged(const subject *s)
 {
-    const char *value = qm__cib_meta(s->cib, s->primitive, "maintenance");
-    bool maintenance = qm__cib_bool(value, false);
-    const char *name = maintenance ? "maintenance" : "is-managed";
+    const qm_cib_rsc *r = s->primitive;
+    bool maintenance =
+        qm__cib_bool(qm__cib_meta(s->cib, r, "maintenance"), false);
+    bool managed = qm__cib_bool(qm__cib_meta(s->cib, r, "is-managed"), true);
+    g_autofree char *resume = meta_fix(s, "maintenance", "false");
+    g_autofree char *manage = meta_fix(s, "is-managed", "true");
 
     return qm__blocker_new(
         QM_BLOCKER_UNMANAGED,
-        g_strdup_printf("Pacemaker does not manage it (%s=%s)", name,
-                        maintenance ? "true" : "false"),
-        g_strdup_printf("crm_resource --resource %s --meta --set-parameter %s "
-                        "--parameter-value %s",
-                        s->id, name, maintenance ? "false" : "true"));
+        g_strdup_printf("Pacemaker does not manage it (%s)",
+                        maintenance ? "maintenance=true" : "is-managed=false"),
+        maintenance && !managed ? g_strconcat(resume, " && ", manage, NULL)
+                                : g_strdup(maintenance ? resume : manage));
 }
 
 /* False: there is no such resource.  Clear @s in any case. */

@@ -12,6 +12,7 @@
 #include "drain.h"
 #include "ops/move/move-constraints.h"
 #include "pacemaker/change.h"
+#include "pacemaker/cluster.h"
 #include "pacemaker/drain-record.h"
 #include "pacemaker/rest.h"
 #include "ops/registry.h"
@@ -221,6 +222,9 @@ carry_out(undrain *u, qm_undrain_result *ret, GError **error)
     qm__boot_watch_add_all(&boots, u->ctx, u->recorded,
                            g_strv_length(u->recorded));
     if (!qm__node_set_standby(u->node, false, error) ||
+        (qm__cib_transient(u->before->cib, u->node, "standby") != NULL &&
+         !qm__node_end_transient_standby(u->node, qm__deadline_in(CALL),
+                                         error)) ||
         !(u->recorded[0] != NULL ? bring_back(u, &ret->plan, error)
                                  : record(u, error)))
         return false;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/cluster.h"
 #include "pacemaker/edit/draft.h"
 #include "pacemaker/quorum.h"
 #include "planning.h"
@@ -161,6 +162,10 @@ qm__plan_apply(const qm_planner *p, const qm_node_plan *plan,
             qm__draft_move(d, QM_MOVE_PREFIX, m->resource, m->to);
         pinned = pinned || m->pinned;
     }
+    if (standby != NULL &&
+        !qm__cib_bool(qm__cib_transient(p->cib, standby, "standby"), true) &&
+        !qm__node_end_transient_standby(standby, qm__deadline_in(CALL), error))
+        return false;
     if (!pinned)
         return standby == NULL || qm__node_set_standby(standby, true, error);
     if (standby != NULL)

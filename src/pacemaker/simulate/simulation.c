@@ -278,6 +278,20 @@ qm__simulation_edit(qm_simulation *s)
 }
 
 void
+qm__simulation_standby(qm_simulation *s, const char *node, bool on)
+{
+    xmlNode *state =
+        qm__edit_child(qm__walk_child(qm__draft_root(s->draft), "status"),
+                       "node_state", "uname", node);
+
+    qm__draft_standby(s->draft, node, on);
+    QM_EACH_ELEMENT (pair, qm__walk_child(state, "transient_attributes"),
+                     "nvpair")
+        if (qm__walk_has(pair, "name", "standby"))
+            qm__edit_set(pair, "value", on ? "on" : "off", NULL);
+}
+
+void
 qm__simulation_stopped(qm_simulation *s, const char *resource)
 {
     xmlNode *history;

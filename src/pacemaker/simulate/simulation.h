@@ -45,6 +45,8 @@ void qm__simulation_set_meta(qm_simulation *s, const char *resource,
                              const char *name, const char *value);
 /* Its CIB, for any other change of the configuration. */
 qm_draft *qm__simulation_edit(qm_simulation *s);
+/* Also if its standby attribute is transient. */
+void qm__simulation_standby(qm_simulation *s, const char *node, bool on);
 /* A VM that a failed stop blocks has ended, and its history is cleared. */
 void qm__simulation_stopped(qm_simulation *s, const char *resource);
 /* The node fails, and fencing succeeds.  @quorum: the others keep it. */

@@ -91,6 +91,8 @@ class Tools:
         return success("".join(map(text_of, found))) if found else NO_SUCH
 
     def crm_attribute(self, call, argv):
+        if option(argv, "--lifetime") == "reboot" and "--name" in argv:
+            return self.attrd_updater(call, argv)
         if "--pattern" not in argv:
             return self.cib.edit_with(argv)
         self.cib.set_matching(self.node(call), option(argv, "--pattern"),
