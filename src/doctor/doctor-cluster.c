@@ -209,6 +209,9 @@ cli_check_nodes(cli_examination *x)
         qm__blocker_of_cluster(x->patient->cib, x->patient->monitor);
 
     QM_EACH (n, x->patient->monitor->hosts) {
+        g_autoptr(qm_blocker) own =
+            qm__blocker_of_node_state(x->patient->cib, n);
+
         if (n->unclean && qm__blocker_is_partition(blocker))
             cli_find(x, CLI_ERROR, n->name,
                      g_strdup("it is unreachable from here, and may be running "
@@ -227,19 +230,16 @@ cli_check_nodes(cli_examination *x)
         else if (!n->online)
             cli_find(x, CLI_WARNING, n->name,
                      g_strdup("it is offline: fewer nodes to move VMs to"),
-                     g_strdup("systemctl start pacemaker   # on that node"));
+                     g_strdup(own->fix));
         else if (n->standby || n->standby_onfail)
-            cli_find(
-                x, CLI_WARNING, n->name,
-                g_strdup("it is in standby: no VM may run there"),
-                g_strdup_printf("crm_standby --node %s --update off", n->name));
+            cli_find(x, CLI_WARNING, n->name,
+                     g_strdup("it is in standby: no VM may run there"),
+                     g_strdup(own->fix));
         else if (n->maintenance)
             cli_find(
                 x, CLI_WARNING, n->name,
                 g_strdup("it is in maintenance: its VMs are not monitored"),
-                g_strdup_printf("crm_attribute --node %s --name maintenance "
-                                "--delete",
-                                n->name));
+                g_strdup(own->fix));
     }
 }
 

@@ -242,6 +242,17 @@ down_of(const cli_patient *p, const char *id)
     return NULL;
 }
 
+static void
+warn_unmanaged(cli_examination *x, const qm_status_rsc *n)
+{
+    g_autoptr(qm_blocker) why =
+        qm__blocker_of_unmanaged(x->patient->cib, x->patient->monitor, n);
+
+    cli_find(x, CLI_WARNING, n->id,
+             g_strdup("it is not managed: it is neither recovered nor moved"),
+             g_strdup(why->fix));
+}
+
 void
 cli_check_failures(cli_examination *x)
 {
@@ -281,12 +292,7 @@ cli_check_failures(cli_examination *x)
                                      "  # after reading the agent's log",
                                      n->id));
         else if (!maintenance && !n->managed)
-            cli_find(x, CLI_WARNING, n->id,
-                     g_strdup("it is not managed: it is neither recovered nor "
-                              "moved"),
-                     g_strdup_printf("crm_resource --resource %s --meta "
-                                     "--delete-parameter is-managed",
-                                     n->id));
+            warn_unmanaged(x, n);
     }
 }
 

@@ -7,5 +7,5 @@
 cd "$(dirname "$0")" || exit
 mapfile -t names < <(basename -s .sim scenarios/*.sim |
     grep -vxE -e 'oracle|sweeps|arrivals|give-way|hung-.*|lost-storage|retries|scale' \
-        -e 'stalled-recovery|interrupted-moves|management')
+        -e 'stalled-recovery|interrupted-moves|management|fixes|advice')
 exec ./run "${names[@]}"

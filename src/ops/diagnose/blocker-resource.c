@@ -130,13 +130,12 @@ missing_ticket(const subject *s)
 
 /* A transient attribute overrides a permanent one. */
 static char *
-attribute_fix(const subject *s, const char *node, const char *name,
+attribute_fix(const qm_cib *cib, const char *node, const char *name,
               const char *change)
 {
     return g_strdup_printf(
         "crm_attribute --node %s --name '%s'%s %s", node, name,
-        qm__cib_transient(s->cib, node, name) != NULL ? " --lifetime reboot"
-                                                      : "",
+        qm__cib_transient(cib, node, name) != NULL ? " --lifetime reboot" : "",
         change);
 }
 
@@ -152,12 +151,12 @@ red_attribute(const qm_attr *attributes)
 }
 
 static qm_blocker *
-unhealthy(const subject *s, const char *node)
+unhealthy(const qm_cib *cib, const char *node)
 {
-    const qm_cib_node *n = qm__cib_node(s->cib, node);
+    const qm_cib_node *n = qm__cib_node(cib, node);
     const char *name = n != NULL ? red_attribute(n->attributes) : NULL;
 
-    QM_EACH (state, s->cib->states)
+    QM_EACH (state, cib->states)
         if (qm__same(state->name, node))
             name = red_attribute(state->attributes) ?: name;
     if (name == NULL || strchr(name, '\'') != NULL)
@@ -166,13 +165,14 @@ unhealthy(const subject *s, const char *node)
                                g_strdup("cibadmin --query | grep '#health'"));
     return qm__blocker_new(
         QM_BLOCKER_INELIGIBLE, g_strdup_printf("node health is red (%s)", name),
-        attribute_fix(s, node, name, "--update green   # after the repair"));
+        attribute_fix(cib, node, name, "--update green   # after the repair"));
 }
 
-static qm_blocker *
-node_state(const subject *s, const qm_status_node *n, const char *node)
+qm_blocker *
+qm__blocker_of_node_state(const qm_cib *cib, const qm_status_node *n)
 {
-    const char *health = qm__cib_property(s->cib, "node-health-strategy");
+    const char *node = n->name;
+    const char *health = qm__cib_property(cib, "node-health-strategy");
 
     if (!n->online || n->pending || n->shutdown)
         return qm__blocker_new(
@@ -191,9 +191,9 @@ node_state(const subject *s, const qm_status_node *n, const char *node)
     if (n->maintenance)
         return qm__blocker_new(
             QM_BLOCKER_MAINTENANCE, g_strdup("in maintenance mode"),
-            attribute_fix(s, node, "maintenance", "--delete"));
+            attribute_fix(cib, node, "maintenance", "--delete"));
     if (n->red && health != NULL && strcmp(health, "none") != 0)
-        return unhealthy(s, node);
+        return unhealthy(cib, node);
     return NULL;
 }
 
@@ -351,7 +351,7 @@ blocker_of_node(const subject *s, const qm_status_node *n, const char *node)
 {
     static qm_blocker *(*const tests[])(const subject *, const char *) = {
         banned, failed_before, not_enabled, colocation, lacks_capacity};
-    qm_blocker *found = node_state(s, n, node);
+    qm_blocker *found = qm__blocker_of_node_state(s->cib, n);
 
     for (size_t i = 0; found == NULL && i < G_N_ELEMENTS(tests); i++)
         found = tests[i](s, node);
@@ -415,23 +415,32 @@ explain(const subject *s, const char *const *failed)
 }
 
 static char *
-meta_fix(const subject *s, const char *name, const char *value)
+meta_fix(const char *id, const char *name, const char *value)
 {
     return g_strdup_printf("crm_resource --resource %s --meta --set-parameter "
                            "%s --parameter-value %s",
-                           s->id, name, value);
+                           id, name, value);
 }
 
-static qm_blocker *
-unmanaged(const subject *s)
+qm_blocker *
+qm__blocker_of_unmanaged(const qm_cib *cib, const qm_status *monitor,
+                         const qm_status_rsc *status)
 {
-    const qm_cib_rsc *r = s->primitive;
+    const qm_cib_rsc *r = qm__cib_primitive(cib, status->id);
     bool maintenance =
-        qm__cib_bool(qm__cib_meta(s->cib, r, "maintenance"), false);
-    bool managed = qm__cib_bool(qm__cib_meta(s->cib, r, "is-managed"), true);
-    g_autofree char *resume = meta_fix(s, "maintenance", "false");
-    g_autofree char *manage = meta_fix(s, "is-managed", "true");
+        r != NULL && qm__cib_bool(qm__cib_meta(cib, r, "maintenance"), false);
+    bool managed =
+        r != NULL && qm__cib_bool(qm__cib_meta(cib, r, "is-managed"), true);
+    g_autofree char *resume = meta_fix(status->id, "maintenance", "false");
+    g_autofree char *manage = meta_fix(status->id, "is-managed", "true");
 
+    QM_EACH (n, monitor->hosts)
+        if (managed && !maintenance && n->maintenance &&
+            qm__status_runs_on(status, n->name))
+            return qm__blocker_new(
+                QM_BLOCKER_UNMANAGED,
+                g_strdup_printf("%s is in maintenance mode", n->name),
+                attribute_fix(cib, n->name, "maintenance", "--delete"));
     return qm__blocker_new(
         QM_BLOCKER_UNMANAGED,
         g_strdup_printf("Pacemaker does not manage it (%s)",
@@ -474,7 +483,7 @@ qm__blocker_of_resource(const qm_cib *cib, const qm_status *monitor,
         (status = status_of(&s, resource)) == NULL)
         return NULL;
     if (!status->managed && !status->blocked)
-        return unmanaged(&s);
+        return qm__blocker_of_unmanaged(cib, monitor, status);
     return explain(&s, failed);
 }
 

@@ -64,6 +64,14 @@ char *qm__fencing_fix(const char *node, bool failed);
  * comment.  The caller frees. */
 char *qm__host_fix(const char *reason, const char *node, const char *resource);
 
+/* Why @node takes no resource at all; NULL: it does. */
+qm_blocker *
+qm__blocker_of_node_state(const qm_cib *cib, const qm_status_node *node);
+/* Why Pacemaker does not manage this resource in a working cluster. */
+qm_blocker *
+qm__blocker_of_unmanaged(const qm_cib *cib, const qm_status *monitor,
+                         const qm_status_rsc *status);
+
 /* Why the stopped @resource is not started in a working cluster; NULL: unknown,
  * or only because of the nodes in @failed, where its start has failed. */
 qm_blocker *

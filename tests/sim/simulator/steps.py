@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 """What the lines of a scenario do."""
+import json
 import os
 import re
 import uuid
@@ -117,6 +118,26 @@ class Steps:
         if not fix:
             raise Failure(f"no fix in: {self.previous}")
         yield from self.command(node, "sh", "-c", fix[1])
+
+    def problems(self, node, check):
+        yield from self.command(node, "quickmig", "doctor", "--json")
+        reply, _ = json.JSONDecoder().raw_decode(self.output,
+                                                 self.output.index("{\n"))
+        return [f for f in reply["findings"] if f["check"] == check and
+                f["severity"] in ("warning", "error")]
+
+    def do_follow(self, node, check):
+        found = yield from self.problems(node, check)
+        if not found:
+            raise Failure(f"doctor finds nothing in {check}: {self.output}")
+        for finding in found:
+            yield from self.command(node, "sh", "-c", finding["fix"])
+            if self.code != 0:
+                raise Failure(f"{finding['fix']} fails: {self.output}")
+        yield from self.settle()
+        if left := (yield from self.problems(node, check)):
+            raise Failure(f"the fixes of {found} leave {left}")
+        self.code = 0               # doctor may have other findings
 
     def do_cluster(self, count, daemon=None, release=None):
         for node in [self.world.add_node() for _ in range(int(count))]:
