@@ -157,7 +157,7 @@ static void
 failover_needs_every_condition(void **state)
 {
     for (qm_loss loss = QM_LOSS_FENCEABLE; loss <= QM_LOSS_UNFENCED; loss++)
-        for (int missing = 0; missing <= 5; missing++) {
+        for (int missing = 0; missing <= 6; missing++) {
             qm_node_view node = {.now = T0 + (missing == 1) * 41 * QM_S};
             qm_vm_view vm = lost(loss);
 
@@ -165,6 +165,7 @@ failover_needs_every_condition(void **state)
             vm.fails_over = missing != 3;
             vm.has_destination = missing != 4;
             vm.delay += missing == 5;
+            vm.server_is_back = missing == 6;
             decide(&node, &vm, NULL);
             assert_int_equal((vm.changes & QM_DO_POWER_OFF) != 0,
                              missing == 0 && loss == QM_LOSS_FENCEABLE);

@@ -147,13 +147,15 @@ connections_loss(const uint8_t *uuid, bool paused, bool *ret_any)
 }
 
 qm_loss
-qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent)
+qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent,
+               bool *ret_server)
 {
     g_autoptr(qm_mount) hung = qm__outage_of_disks(vm, vault);
     qm_loss loss = hung != NULL ? QM_LOSS_UNFENCED : gates_loss(vm);
     qm_loss other = QM_LOSS_NONE;
 
     *ret_silent = false;
+    *ret_server = hung != NULL;
     /* An arriving guest has no generation that this node could release. */
     if (vm->generation == 0)
         return loss != QM_LOSS_NONE ? QM_LOSS_UNFENCED : loss;

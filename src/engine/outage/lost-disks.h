@@ -19,8 +19,10 @@ typedef enum {
 /* What its gates know, or a check has recorded. */
 qm_loss qm__known_loss(const qm_local *vm);
 /* Of all disks; may take half a minute.  @ret_silent: neither a gate nor a
- * monitor would notice the loss of one of them. */
-qm_loss qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent);
+ * monitor would notice the loss of one of them.  @ret_server: the cause is a
+ * file server that hangs. */
+qm_loss qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent,
+                       bool *ret_server);
 
 /* For a minute, the agent then need not wait for timeouts of its own. */
 void qm__loss_record(const char *resource, bool lost);

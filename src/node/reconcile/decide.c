@@ -255,7 +255,8 @@ will_fail_over(const qm_vm_view *vm, int64_t now)
 static bool
 is_overdue(const qm_vm_view *vm)
 {
-    return vm->storage.checked_at - vm->storage.since >= vm->delay;
+    return !vm->server_is_back &&
+           vm->storage.checked_at - vm->storage.since >= vm->delay;
 }
 
 static void

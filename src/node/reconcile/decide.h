@@ -51,8 +51,9 @@ typedef struct {
     bool moving;    /* so is the constraint of quickmig move */
     qm_failed_start failed;
     /* From this node: */
-    bool here;    /* it has a QEMU */
-    bool suspect; /* a gate or a monitor has seen the guest wait */
+    bool here;           /* it has a QEMU */
+    bool suspect;        /* a gate or a monitor has seen the guest wait */
+    bool server_is_back; /* since the last check found it hanging */
     bool postponed, may_stop;
     bool fails_over; /* on_storage_loss=failover */
     int64_t delay;   /* reconnect_limit */

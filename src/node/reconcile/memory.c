@@ -28,9 +28,11 @@ static const qm_key memo_keys[] = {
 };
 
 static const qm_key access_keys[] = {
-    ACCESS(checked_at), ACCESS(since),    ACCESS(generation),
-    ACCESS(loss),       ACCESS(silent),   ACCESS(reachable),
-    ACCESS(can_fence),  ACCESS(changing), {0},
+    ACCESS(checked_at), ACCESS(since),
+    ACCESS(generation), ACCESS(loss),
+    ACCESS(silent),     ACCESS(server),
+    ACCESS(reachable),  ACCESS(can_fence),
+    ACCESS(changing),   {0},
 };
 
 char *

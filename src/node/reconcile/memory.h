@@ -32,7 +32,7 @@ typedef struct {
     /* Where the guest runs: */
     uint64_t generation;
     qm_loss loss;
-    bool silent; /* see qm__disks_loss() */
+    bool silent, server; /* see qm__disks_loss() */
     /* Elsewhere: */
     bool reachable;
     bool can_fence; /* the owner's connections */

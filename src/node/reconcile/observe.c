@@ -236,7 +236,7 @@ sticks(const qm_cib *cib, const char *resource)
 
 /* Returns whether the VM needs attention. */
 static bool
-observe_vm(const qm_pass *p, qm_pass_vm *vm)
+observe_vm(const qm_pass *p, qm_pass_vm *vm, bool any_outage)
 {
     qm_vm_view *v = &vm->view;
     const char *id = v->resource, *self = p->self.name;
@@ -253,6 +253,7 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
     v->storage = qm__access_load(id);
     if (v->storage.generation != vm->note.generation)
         v->storage = (qm_access){0};
+    v->server_is_back = v->storage.server && !any_outage;
     return v->duplicate || v->postponed || v->abandoned || v->rebooting ||
            v->moving || v->suspect || v->failed != QM_FAILED_NOT ||
            (v->here && v->storage.loss != QM_LOSS_NONE);
@@ -361,7 +362,7 @@ qm__pass_observe(qm_pass *p, GError **error)
     if (!find_guests(p, hung != NULL, error) || !claim_arrivals(p, error))
         return false;
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
-        busy |= observe_vm(p, vm);
+        busy |= observe_vm(p, vm, hung != NULL);
     if (p->routine && !busy && all_run_daemon(p->cib))
         p->reports = g_hash_table_new(g_str_hash, g_str_equal);
     else if (!qm__loss_reports_read(p, error))

@@ -71,7 +71,7 @@ qm__task_check(const char *resource, GError **error)
     if (qm__local_find(resource, &vault, NULL) && vault != NULL &&
         qm__local_read(vault, &note, NULL) &&
         (qm__vm_started(note.uuid) != 0 || qm__guest_is_in_transit(&note)))
-        now.loss = qm__disks_loss(&note, vault, &now.silent);
+        now.loss = qm__disks_loss(&note, vault, &now.silent, &now.server);
     if (now.loss != QM_LOSS_NONE ||
         (note.generation != 0 && qm__vm_started(note.uuid) != 0))
         now.generation = note.generation;
