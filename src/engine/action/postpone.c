@@ -213,6 +213,18 @@ is_due(const char *marker)
     return stat(marker, &st) == 0 && ABS(time(NULL) - st.st_mtime) > RECORDED_S;
 }
 
+void
+qm__postponed_stop_restore_marker(const char *resource)
+{
+    g_autofree char *marker = marker_path(resource);
+    g_autofree char *spare = QM_POSTPONED_IN(qm__run_dir(), resource);
+    g_autoptr(qm_lock) lock = NULL;
+
+    if (lock_hold(resource, 0, &lock, NULL) && access(marker, F_OK) != 0 &&
+        access(spare, F_OK) != 0)
+        (void) qm__store_text(spare, "", NULL); /* or the next pass does */
+}
+
 bool
 qm__postponed_stop_is_ready(const char *resource)
 {

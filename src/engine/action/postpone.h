@@ -23,6 +23,8 @@ bool qm__stop_give_way(qm_engine *e, GError **why);
 /* Does another process hold the lock of the vault in this directory? */
 bool qm__vault_is_locked(const char *path);
 
+/* For a hold in the CIB: a marker in /run does not survive a reboot. */
+void qm__postponed_stop_restore_marker(const char *resource);
 /* Has the cause ended? */
 bool qm__postponed_stop_is_ready(const char *resource);
 /* Lets Pacemaker try again once that can succeed, and later removes the hold.

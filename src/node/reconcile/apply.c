@@ -36,6 +36,7 @@ retry_stop(const qm_pass *p, qm_pass_vm *vm, GError **error)
 {
     bool retried = false;
 
+    qm__postponed_stop_restore_marker(vm->view.resource);
     if (!qm__postponed_stop_poll(
             vm->view.resource, qm__deadline_in(QM_PASS_CALL), &retried, error))
         return false;

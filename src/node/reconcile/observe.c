@@ -14,6 +14,7 @@
 #include "engine/migrate/dead-worker.h"
 #include "ops/protect/interrupted.h"
 #include "ops/vault/vault-move.h"
+#include "pacemaker/edit/stop-hold.h"
 #include "pacemaker/edit/temporary.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/model/published.h"
@@ -254,6 +255,8 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm, bool any_outage)
     if (v->storage.generation != vm->note.generation)
         v->storage = (qm_access){0};
     v->server_is_back = v->storage.server && !any_outage;
+    if (!v->postponed && qm__stop_hold_exists(p->cib, id, &p->self))
+        v->postponed = v->may_stop = true; /* its marker is lost */
     return v->duplicate || v->postponed || v->abandoned || v->rebooting ||
            v->moving || v->suspect || v->failed != QM_FAILED_NOT ||
            (v->here && v->storage.loss != QM_LOSS_NONE);

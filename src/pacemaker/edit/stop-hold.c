@@ -79,6 +79,15 @@ add_hold(const qm_cib *cib, const char *resource, const char *id,
 }
 
 bool
+qm__stop_hold_exists(const qm_cib *cib, const char *resource,
+                     const qm_node *node)
+{
+    g_autofree char *id = hold_id(resource, node->id);
+
+    return g_hash_table_contains(cib->ids, id);
+}
+
+bool
 qm__stop_hold_set(const char *resource, const qm_node *node, int64_t deadline,
                   GError **error)
 {
@@ -86,7 +95,7 @@ qm__stop_hold_set(const char *resource, const qm_node *node, int64_t deadline,
     g_autoptr(qm_cib) cib = NULL;
 
     return qm__cib_load(deadline, &cib, error) &&
-           (g_hash_table_contains(cib->ids, id) ||
+           (qm__stop_hold_exists(cib, resource, node) ||
             add_hold(cib, resource, id, error));
 }
 

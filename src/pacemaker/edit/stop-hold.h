@@ -14,6 +14,8 @@
 /* REFUSED: the administrator has chosen another on-fail for the stop. */
 bool qm__stop_hold_set(const char *resource, const qm_node *node,
                        int64_t deadline, GError **error);
+bool qm__stop_hold_exists(const qm_cib *cib, const char *resource,
+                          const qm_node *node);
 /* CONFLICT: the failed stop is still recorded, so the node would be fenced.
  * BUSY: a stop is pending. */
 bool qm__stop_hold_remove(const char *resource, const qm_node *node,
