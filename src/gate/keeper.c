@@ -184,8 +184,8 @@ keep_only(int a, int b)
     unsigned low = (unsigned) MIN(a, b), high = (unsigned) MAX(a, b);
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-        (void) dup2(null, fd); /* cannot fail but for null, then nothing can */
+    for (int fd = STDIN_FILENO; null >= 0 && fd <= STDERR_FILENO; fd++)
+        (void) dup2(null, fd); /* both are valid */
     (void) close_range(STDERR_FILENO + 1, low - 1, 0);
     if (high > low + 1)
         (void) close_range(low + 1, high - 1, 0);
