@@ -32,5 +32,7 @@ cluster_idle
 lab kill n2
 lab_wait_until 90 log_count_exceeds n1 'n2 was fenced: recorded' 0 ||
     die "the fencing is not recorded"
-on n1 grep -qx witnessed=true /var/lib/quickmig/nodes/n2 || die "there is no note of it"
+# The status may show the fencing before the fencer reports it.
+lab_wait_until 10 on n1 grep -qx witnessed=true /var/lib/quickmig/nodes/n2 ||
+    die "there is no note of it"
 say "ok"
