@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "base/fd.h"
 #include "base/key-file.h"
@@ -77,7 +78,7 @@ has_overflow(const char *node)
 {
     g_autofree char *path = path_of(IN_RUN, node);
 
-    return access(path, F_OK) == 0;
+    return g_file_test(path, G_FILE_TEST_EXISTS);
 }
 
 static void
@@ -328,8 +329,6 @@ is_current(const qm_cib *cib, const char *node)
     const char *boot = qm__cib_transient(cib, node, QM_ATTRIBUTE_BOOT);
     const qm_verdict v = qm__notes_load(node).now;
 
-    if (has_overflow(node))
-        return false;
     switch (qm__standing(cib, node)) {
     case QM_STANDING_MEMBER:
         return v.fate == QM_FATE_UP &&
@@ -358,14 +357,29 @@ qm__notes_refresh(const qm_cib *cib, int64_t deadline)
         qm__info("cannot record the nodes' states: %s", why->message);
 }
 
+void
+qm__notes_flush(void)
+{
+    g_autofree char *dir = notes_dir(IN_RUN);
+    g_auto(notes_lock) lock = -1;
+
+    QM_EACH_FILE (name, dir) {
+        g_autofree char *node = g_uri_unescape_string(name, NULL);
+        qm_node_notes n;
+
+        if (node == NULL || (lock < 0 && !lock_notes(0, &lock, NULL)))
+            continue;
+        n = qm__notes_load(node);
+        (void) store(node, &n, NULL); /* or the next time */
+    }
+}
+
 static void
 unwatch_in(place where)
 {
-    g_autofree char *path = notes_dir(where);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
+    g_autofree char *dir = notes_dir(where);
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, dir) {
         g_autofree char *node = g_uri_unescape_string(name, NULL);
         qm_node_notes n = qm__notes_load(node != NULL ? node : "");
 

@@ -42,6 +42,8 @@ typedef struct {
 bool qm__notes_update(qm_watch *w, int64_t deadline, GError **error);
 /* The same, if @cib shows that they are not.  Failures are logged. */
 void qm__notes_refresh(const qm_cib *cib, int64_t deadline);
+/* Moves those in /run to /var, if that is writable again. */
+void qm__notes_flush(void);
 /* Pacemaker has stopped on this node, so it may miss how the others leave. */
 void qm__notes_unwatch(int64_t deadline);
 

@@ -292,6 +292,7 @@ serve(reporter *r)
             r->changed = false;
         }
         start_witness(r);
+        qm__notes_flush();
         (void) poll(fds, G_N_ELEMENTS(fds), TICK_MS);
     }
 }
