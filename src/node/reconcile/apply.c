@@ -284,29 +284,23 @@ qm__pass_apply(qm_pass *p)
         qm__info("cannot update this node's attributes yet: %s", why->message);
 }
 
-/* The rest of the memo counts retries, which a witness does not make. */
-static void
-save_poll_time(const qm_vm_view *vm)
-{
-    qm_memo memo = qm__memo_load(vm->resource);
-    g_autoptr(GError) why = NULL;
-
-    memo.polled_at = vm->memo.polled_at;
-    if (!qm__memo_save(vm->resource, &memo, &why))
-        qm__warning("%s: %s", vm->resource, why->message);
-}
-
 void
 qm__pass_witness(qm_pass *p)
 {
     g_autoptr(GError) why = NULL;
 
     p->node.fence = QM_FENCE_NO;
-    QM_EACH_IN (qm_vm_view, vm, p->node.vms)
-        vm->changes &= vm->lost_elsewhere ? QM_DO_CHECK : 0U;
+    QM_EACH_IN (qm_vm_view, vm, p->node.vms) {
+        vm->changes &= vm->lost_elsewhere || vm->failed != QM_FAILED_NOT
+                           ? QM_DO_CHECK | QM_DO_RETRY_START
+                           : 0U;
+        /* It counts retries that are not made here. */
+        vm->memo.operation = qm__memo_load(vm->resource).operation;
+    }
     if (!qm__loss_report_publish(p, &why))
         qm__warning("%s", why->message);
     start_checks(p);
-    QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
-        save_poll_time(vm);
+    QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
+        apply_to(p, vm);
+    retry_daemon(p);
 }

@@ -65,7 +65,7 @@ void qm__host_attributes_expire(void);
 
 /* apply.c.  Logs what fails; the next pass decides again. */
 void qm__pass_apply(qm_pass *p);
-/* Applies only what answers the loss reports of other nodes. */
+/* Without quickmigd: only answers loss reports, and retries failed starts. */
 void qm__pass_witness(qm_pass *p);
 
 /* tasks.c */

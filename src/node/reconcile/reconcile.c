@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "node/node.h"
+#include "pacemaker/cib.h"
 #include "pass.h"
 #include "reconcile.h"
 #include "virt/health-report.h"
@@ -109,7 +110,15 @@ qm__reconcile_main(void)
 bool
 qm__task_witness(const char *subject, GError **error)
 {
-    if (qm__loss_reports_exist())
+    /* quickmigd waits behind a postponed stop, or its own start has failed. */
+    static const char blocked[] =
+        "configuration//op/meta_attributes[contains(@id, '-stop-postponed-')] "
+        "or "
+        "status//lrm_resource[@provider='quickmig' and @type='Node']"
+        "/lrm_rsc_op[@operation='start' and @rc-code!=0 and @op-status!=-1]";
+
+    if (qm__loss_reports_exist() ||
+        qm__cib_may_match(blocked, qm__deadline_in(QM_PASS_CALL)))
         (void) run_pass(qm__pass_witness); /* it is repeated anyway */
     return true;
 }
