@@ -84,7 +84,12 @@ qm__inspect_membership(qm_inspection *in, const qm_status *status)
     bool first_round = !see(in, ROUND, true);
 
     QM_EACH (n, status->hosts) {
+        /* A round may see both.  Standby begins before a node leaves, and ends
+         * after it has joined. */
+        if (n->standby)
+            inspect_standby(in, n);
         inspect_presence(in, n, first_round);
-        inspect_standby(in, n);
+        if (!n->standby)
+            inspect_standby(in, n);
     }
 }
