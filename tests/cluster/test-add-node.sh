@@ -117,6 +117,10 @@ fails_over_to_n3() { # true|false
 probed_without_the_agent() {
     local agents=/usr/lib/ocf/resource.d/quickmig
     on n1 quickmig move vm1 n1 --yes
+    # No migration can have gone to such a node.  With one in the history,
+    # Pacemaker 2.1.5 takes it for unfinished once the probe there has failed.
+    on n1 crm_resource --refresh --resource vm1
+    cluster_idle
     on n3 cp -a $agents /run/agents
     on n3 rm /run/agents/VirtualMachine
     on n3 mount --bind /run/agents $agents
@@ -128,7 +132,9 @@ probed_without_the_agent() {
     on n1 quickmig drain n2 --yes
     lab kill n1
     vm_other_boot vm1
-    [[ $(vm_node vm1) == n3 ]] || die "vm1 is not on n3"
+    # n1 is rebooting, and has no status yet.
+    [[ $(on n3 crm_resource -r vm1 --locate) == "resource vm1 is running on: n3" ]] ||
+        die "vm1 is not on n3"
 }
 
 two_nodes_up
