@@ -126,9 +126,12 @@ qm__mesh_open(uint32_t self, const qm_mesh_callbacks *callbacks, qm_mesh **ret,
         while ((rc = cpg_join(m->handle, &group)) == CS_ERR_TRY_AGAIN &&
                qm__poll_again(QM_S, deadline))
             continue;
-    if (rc != CS_OK)
+    if (rc != CS_OK) {
+        if (m->handle != 0)
+            (void) cpg_finalize(m->handle); /* the caller tries again */
         return qm__fail(error, QM_ERROR_IO, "cannot join " GROUP ": %s",
                         cs_strerror(rc));
+    }
     m->self = self;
     m->callbacks = *callbacks;
     m->key_file = g_build_filename(qm__state_dir(), QM_NODE_KEY_FILE, NULL);

@@ -4,6 +4,9 @@
  * Pacemaker stops quickmigd in standby and without quorum, when there is most
  * to report.  So the reporter outlives it, and ends with Pacemaker instead.  It
  * changes nothing in the cluster but what pacemaker/sbd.c publishes.
+ *
+ * Invariant: no local failure ends it.  Without quickmigd, nothing would start
+ * it again.
  */
 #include "config.h"
 #include <malloc.h>
@@ -15,6 +18,7 @@
 #include <unistd.h>
 #include "base/daemon.h"
 #include "base/fd.h"
+#include "base/harden.h"
 #include "base/key-file.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -53,6 +57,7 @@ typedef struct {
     GHashTable *left; /* for the next inspection */
     int64_t cib_read_at, settled_at, witness_at;
     int64_t cib_written; /* the time of CIB_FILE */
+    bool read_failed;    /* of the CIB, the last time */
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
     bool changed; /* the log, since the outbox has seen it */
     bool daemon;  /* quickmigd runs here */
@@ -82,7 +87,8 @@ qm__reporter_ensure(void)
 {
     static int64_t next;
 
-    if (!qm__passed(next) || !qm__runtime_prepare(NULL, NULL))
+    /* Each would wait for /run, so only the first call starts one without. */
+    if (!qm__passed(next) || (!qm__runtime_prepare(NULL, NULL) && next != 0))
         return;
     next = qm__deadline_in(START_EVERY);
     (void) is_current_program(true);
@@ -123,40 +129,54 @@ is_reconfigured(reporter *r, bool seen)
     return written != r->cib_written;
 }
 
+/* A failed read of the CIB does not show that: it may have a local cause. */
+static bool
+pacemaker_has_ended(uint32_t self)
+{
+    g_autoptr(GArray) nodes = NULL;
+
+    if (!qm__cluster_attribute_managers(qm__deadline_in(CALL), &nodes, NULL))
+        return false;
+    QM_EACH_ITEM (const uint32_t, id, nodes)
+        if (*id == self)
+            return false;
+    return true;
+}
+
 /* False: it has to end. */
 static bool
 read_cib(reporter *r)
 {
-    bool soon = !r->has_key || qm__mesh_lacks_key(r->replica.mesh) ||
+    bool soon = r->read_failed || (!r->has_key && r->daemon) ||
+                qm__mesh_lacks_key(r->replica.mesh) ||
                 !qm__passed(r->settled_at) || r->defining ||
                 is_reconfigured(r, false);
-    g_autoptr(GError) why = NULL;
     g_autoptr(qm_cib) cib = NULL;
+    bool had_key = r->has_key;
     const char *name;
 
     if (!qm__passed(r->cib_read_at + (soon ? CIB_SOONEST : CIB_EVERY)))
         return true;
     (void) is_reconfigured(r, true);
-    r->outbox.quorate =
-        qm__cib_load(qm__deadline_in(CALL), &cib, &why) && cib->quorum;
+    r->read_failed = !qm__cib_load(qm__deadline_in(CALL), &cib, NULL);
+    r->outbox.quorate = !r->read_failed && cib->quorum;
     r->cib_read_at = qm__now();
     qm__role_restart_timeout();
-    if (cib == NULL)
-        return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    if (r->read_failed)
+        return !pacemaker_has_ended(r->self.id);
     r->defining = qm__defines_start(cib);
     qm__notes_refresh(cib, qm__deadline_in(CALL));
     if (has_vms(cib)) /* a failure is retried */
         (void) qm__watchdog_publish(cib, r->self.name, qm__deadline_in(CALL),
                                     NULL);
-    if (qm__mesh_configure(r->replica.mesh, cib) || !r->has_key)
+    if (qm__mesh_configure(r->replica.mesh, cib) || !had_key)
         r->replica.announce_at = 0;
-    if (!r->has_key)
-        r->settled_at = qm__deadline_in(SETTLE);
     r->has_key = qm__cib_permanent(cib, r->self.name, QM_NODE_KEY) != NULL;
+    if (r->has_key && !had_key)
+        r->settled_at = qm__deadline_in(SETTLE);
     name = qm__cib_property(cib, "cluster-name");
     r->outbox.cluster = g_intern_string(name != NULL ? name : "");
-    return (r->defining || is_wanted(cib)) && is_current_program(false) &&
-           (r->has_key || qm__daemon_runs());
+    return (r->defining || is_wanted(cib)) && is_current_program(false);
 }
 
 /* --- the other reporters ------------------------------------------------- */
@@ -264,20 +284,31 @@ watch_daemon(reporter *r)
     qm__mesh_send(r->replica.mesh, NULL, INSPECT);
 }
 
+/* Until a watch can be set up, every call reports a change. */
+static bool
+has_changed(struct pollfd *p, int (*watch)(void))
+{
+    if (p->fd >= 0)
+        return qm__inotify_drain(p->fd);
+    p->fd = watch();
+    return true;
+}
+
 static void
 serve(reporter *r)
 {
-    struct pollfd fds[] = {{qm__ev_log_watch(), POLLIN, 0},
-                           {qm__ops_watch(), POLLIN, 0},
+    struct pollfd fds[] = {{-1, POLLIN, 0},
+                           {-1, POLLIN, 0},
                            {qm__mesh_fd(r->replica.mesh), POLLIN, 0}};
 
     qm__replica_reload(&r->replica);
     while (read_cib(r) && qm__mesh_dispatch(r->replica.mesh)) {
-        if (qm__inotify_drain(fds[0].fd) || qm__ev_log_wants_retry()) {
+        if (has_changed(&fds[0], qm__ev_log_watch) ||
+            qm__ev_log_wants_retry()) {
             qm__replica_reload(&r->replica);
             r->changed = true;
         }
-        if (qm__inotify_drain(fds[1].fd))
+        if (has_changed(&fds[1], qm__ops_watch))
             qm__replica_send_operations(&r->replica);
         qm__replica_announce(&r->replica);
         watch_daemon(r);
@@ -321,7 +352,21 @@ prepare(reporter *r, GError **error)
         .witness_at = qm__deadline_in(WITNESS_EVERY),
         .changed = true,
     };
-    return qm__ev_log_init(r->self.name, error) &&
+    return true;
+}
+
+/* BUSY: another reporter runs.  The lock is held until the process ends. */
+static bool
+open_files(reporter *r, GError **error)
+{
+    static qm_lock *lock;
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_REPORTER_LOCK, NULL);
+
+    return (lock != NULL ||
+            (qm__runtime_prepare(NULL, error) &&
+             qm__lock_take(path, "the events", 0, &lock, error))) &&
+           qm__ev_log_init(r->self.name, error) &&
            qm__mesh_open(r->self.id,
                          &(qm_mesh_callbacks){on_message, on_left, r},
                          &r->replica.mesh, error);
@@ -331,19 +376,24 @@ int
 qm__reporter_main(void)
 {
     static reporter r;
-    g_autofree char *path =
-        g_build_filename(qm__run_dir(), QM_REPORTER_LOCK, NULL);
-    g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!qm__lock_take(path, "the events", 0, &lock, NULL))
-        return EXIT_SUCCESS;
+    (void) qm__lift_limits();
     (void) signal(SIGPIPE, SIG_IGN);
     (void) mallopt(M_ARENA_MAX, 1); /* as in quickmigd */
     openlog(QM_REPORTER_NAME, 0, LOG_DAEMON);
     if (!prepare(&r, &why)) {
         qm__warning("cannot record events: %s", why->message);
         return EXIT_FAILURE;
+    }
+    for (bool first = true; !open_files(&r, &why); first = false) {
+        if (why->code == QM_ERROR_BUSY || pacemaker_has_ended(r.self.id))
+            return EXIT_SUCCESS;
+        if (first)
+            qm__warning("cannot record events yet: %s", why->message);
+        g_clear_error(&why);
+        g_usleep(CIB_SOONEST);
+        qm__role_restart_timeout();
     }
     qm__fencing_watch();
     serve(&r);
