@@ -55,12 +55,11 @@ qm__engine_expect_shutdown(const qm_engine *e)
 }
 
 static bool
-is_expected(const qm_engine *e)
+is_expected(const uint8_t *uuid, uint64_t generation)
 {
-    g_autofree char *text = qm__note_read(qm__engine_uuid(e), SHUTTING_DOWN);
+    g_autofree char *text = qm__note_read(uuid, SHUTTING_DOWN);
 
-    return text != NULL &&
-           g_ascii_strtoull(text, NULL, 10) == e->record.generation;
+    return text != NULL && g_ascii_strtoull(text, NULL, 10) == generation;
 }
 
 static bool
@@ -68,7 +67,9 @@ was_wanted(qm_engine *e)
 {
     return qm__local_failure_age(qm__engine_uuid(e)) == 0 &&
            ((qm__same(e->action, "stop") && is_meant_to_end(e)) ||
-            e->params.stays_off || is_expected(e) || qm__stop_request_apply(e));
+            e->params.stays_off ||
+            is_expected(qm__engine_uuid(e), e->record.generation) ||
+            qm__stop_request_apply(e));
 }
 
 static char *
@@ -88,16 +89,33 @@ qm__engine_record_blind_stop(qm_engine *e, uint64_t generation)
 }
 
 static bool
-was_stopped_blind(const qm_engine *e, uint64_t generation)
+was_stopped_blind(const char *resource, uint64_t generation)
 {
     g_autofree char *detail = blind_stop_detail(generation);
     g_autoptr(GPtrArray) log = qm__ev_log_load();
 
     QM_EACH_IN (const qm_ev, ev, log)
-        if (ev->type == QM_EV_VM_STOPPED &&
-            qm__same(ev->subject, e->resource) && qm__same(ev->detail, detail))
+        if (ev->type == QM_EV_VM_STOPPED && qm__same(ev->subject, resource) &&
+            qm__same(ev->detail, detail))
             return true;
     return false;
+}
+
+void
+qm__guest_record_late_shutdown(const char *resource)
+{
+    g_autofree char *vault = NULL, *detail = NULL;
+    g_auto(qm_local) note = {0};
+    bool runs;
+
+    if (!qm__local_find(resource, &vault, NULL) || vault == NULL ||
+        !qm__local_read(vault, &note, NULL) ||
+        !is_expected(note.uuid, note.generation) ||
+        !qm__vm_has_process(note.uuid, &runs, NULL) || runs ||
+        was_stopped_blind(resource, note.generation))
+        return;
+    detail = blind_stop_detail(note.generation);
+    (void) qm__ev_post(QM_EV_VM_STOPPED, resource, NULL, detail);
 }
 
 static bool
@@ -114,7 +132,7 @@ outage_of(qm_engine *e, const qm_record *before, const qm_decision *d)
     if ((!e->scheduled && !e->migration.precopy) || !had_memory(before) ||
         (!boot && d->next.state != QM_STATE_OFF) ||
         is_failed_boot(e, before, d) ||
-        was_stopped_blind(e, before->generation))
+        was_stopped_blind(e->resource, before->generation))
         return QM_EV_UNKNOWN;
     if (!has_run(before) ||
         qm_lifecycle_owner(before, qm__cluster_self(e->cluster), false) !=
@@ -178,7 +196,7 @@ repeat_failover(const qm_engine *e, const qm_record *running)
     char node[QM_CAUSE_MAX];
 
     if (sscanf(running->cause, "booted: owner lost (%[^)])", node) == 1 &&
-        !was_stopped_blind(e, running->generation - 1))
+        !was_stopped_blind(e->resource, running->generation - 1))
         post_outage(e, QM_EV_VM_LOST, node, running);
 }
 

@@ -28,5 +28,8 @@ void qm__engine_record_failed_migration(const qm_engine *e, const char *target,
 void qm__engine_record_blind_stop(qm_engine *e, uint64_t generation);
 /* The guest was asked to shut down, and may do so after this action. */
 void qm__engine_expect_shutdown(const qm_engine *e);
+/* Between two attempts of a stop: if the guest has ended as it was asked to,
+ * that is no outage, even if its node fails before the record says OFF. */
+void qm__guest_record_late_shutdown(const char *resource);
 
 #endif

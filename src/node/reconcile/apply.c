@@ -11,6 +11,7 @@
 #include "base/key-file.h"
 #include "base/log.h"
 #include "engine/action/postpone.h"
+#include "engine/record/guest-events.h"
 #include "ops/move/move-constraints.h"
 #include "pacemaker/change.h"
 #include "pacemaker/edit/temporary.h"
@@ -189,6 +190,8 @@ apply_to(const qm_pass *p, qm_pass_vm *vm)
     const char *id = vm->view.resource;
     g_autoptr(GError) why = NULL;
 
+    if (vm->view.postponed)
+        qm__guest_record_late_shutdown(id);
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         if ((vm->view.changes & rows[i].change) && !rows[i].apply(p, vm, &why))
             qm__warning("%s: cannot %s yet: %s", id, rows[i].what,

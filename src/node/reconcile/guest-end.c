@@ -127,8 +127,10 @@ report_if_lost(const char *self, qm_ending ending, const qm_local *note)
     qm_failure_report failure = {.resource = note->resource, .node = self};
     const char *how;
 
-    if (qm__strv_has(postponed, note->resource))
-        return; /* the reconciler has it probed, or its monitor finds it */
+    if (qm__strv_has(postponed, note->resource)) {
+        qm__reconcile_request(); /* which has it probed */
+        return;
+    }
     if (!qm__lock_take(path, "looking for its end", until, &lock, &why) ||
         !is_still_noted(note->uuid, note->generation) || !has_ended(note, &how))
         return;
