@@ -10,7 +10,6 @@
 #include "backups.h"
 #include <inttypes.h>
 #include <signal.h>
-#include <stdlib.h>
 #include "base/daemon.h"
 #include "base/log.h"
 #include "base/strv.h"
@@ -21,12 +20,17 @@
 #include "ops/lookup/vm-report.h"
 #include "ops/registry.h"
 #include "ops/remote/holder.h"
-#include "pacemaker/cib.h"
 #include "survey.h"
 
 /* Files of the survey. */
-#define STATE     "backups-state" /* a pass follows each change */
-#define RETRY     ".backup-retry" /* of a VM: when its backup has last failed */
+#define STATE "backups-seen"  /* a pass follows each change */
+#define DUE   "backups-due"   /* when the next pass is; 0: after a change */
+#define RETRY ".backup-retry" /* of a VM: when its backup has last failed */
+/* The pass's environment, from the survey's CIB. */
+#define SCHEDULE  "QM_BACKUP_SCHEDULE"
+#define NODES     "QM_BACKUP_NODES"
+#define SEPARATOR "\x1f" /* XML cannot contain it */
+
 #define CALL_S    30
 #define SOON      (20 * QM_S)
 #define LATER     (300 * QM_S)
@@ -45,57 +49,51 @@ typedef struct {
 
 /* --- when to look -------------------------------------------------------- */
 
+static void
+start_pass(const qm_cib *cib, GStrv settings)
+{
+    g_auto(GStrv) nodes = qm__schedule_nodes(cib);
+    g_autofree char *schedule = g_strjoinv(SEPARATOR, settings),
+                    *names = g_strjoinv(SEPARATOR, nodes);
+
+    (void) qm__task_start(
+        QM_TASK_BACKUPS, "",
+        QM_ARGV(SCHEDULE, schedule, NODES, names)); /* it logs */
+}
+
+/* A change is recorded only between passes, because each one overwrites DUE. */
 void
-qm__backups_note(const qm_cib *cib, const GPtrArray *vms)
+qm__backups_poll(const qm_cib *cib, const GPtrArray *vms)
 {
     g_auto(GStrv) settings = qm__backup_schedule_get(cib);
-    g_autofree char *before = NULL, *text = NULL;
+    g_autofree char *before = survey_read(survey_dir(), STATE, ""),
+                    *text = NULL;
+    g_autoptr(GString) state = g_string_new(NULL);
+    int64_t due;
     g_auto(qm_backup_schedule) schedule = {0};
-    g_autofree char *start = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (settings == NULL)
+    if (settings == NULL || !qm__daemon_runs() ||
+        qm__task_is_running(QM_TASK_BACKUPS, ""))
         return;
     (void) qm__backup_schedule_parse(settings, &schedule, &why);
-    start = g_strdup_printf(
-        "%" PRIi64, qm__backup_schedule_last(&schedule, g_get_real_time()));
-    qm__strv_append(&settings, start);
+    text = g_strjoinv(" ", settings);
+    g_string_printf(state, "%s %" PRIi64, text,
+                    qm__backup_schedule_last(&schedule, g_get_real_time()));
     QM_EACH_IN (const survey_vm, vm, vms)
         if (vm->here)
-            qm__strv_append(&settings, vm->resource);
-    text = g_strjoinv(" ", settings);
-    before = survey_read(survey_dir(), STATE, "");
-    if (qm__same(before, text))
-        return;
-    survey_write(survey_dir(), STATE, "", text);
-    if (why != NULL)
-        qm__warning(
-            "%s; no backups are made until quickmig schedule set corrects that",
-            why->message);
-}
-
-static int64_t next_pass; /* 0: only after a change */
-
-/* Its exit code is the wait until the next pass, in units of SOON. */
-static void
-on_end(int code, void *unused)
-{
-    int64_t wait = code >= 0 ? code * SOON : RETRY_MIN;
-
-    next_pass = wait != 0 ? qm__deadline_in(wait) : 0;
-}
-
-void
-qm__backups_poll(void)
-{
-    static char *seen;
-    g_autofree char *state = survey_read(survey_dir(), STATE, "");
-
-    if ((qm__same(state, seen) && (next_pass == 0 || !qm__passed(next_pass))) ||
-        qm__role_spawn(QM_ROLE_BACKUPS, &(qm_role_order){.ended = on_end}) == 0)
-        return;
-    g_free(seen);
-    seen = g_steal_pointer(&state);
+            g_string_append_printf(state, " %s", vm->resource);
+    if (!qm__same(before, state->str)) {
+        survey_write_time(DUE, "", qm__now());
+        survey_write(survey_dir(), STATE, "", state->str);
+        if (why != NULL)
+            qm__warning("%s; no backups are made until quickmig schedule set "
+                        "corrects that",
+                        why->message);
+    }
+    due = survey_read_time(DUE, "");
+    if (why == NULL && due != 0 && qm__passed(due))
+        start_pass(cib, settings);
 }
 
 /* --- one pass ------------------------------------------------------------ */
@@ -111,6 +109,8 @@ on_signal(int number)
 static void
 poll_cancel(void *opaque)
 {
+    if (!qm__daemon_runs())
+        ending = 1;
     if (ending)
         g_cancellable_cancel(((pass *) opaque)->ctx.cancellable);
 }
@@ -268,8 +268,8 @@ run_pass(pass *p, GPtrArray *vms)
         test_restore(p, untested);
 }
 
-int
-qm__backups_main(void)
+bool
+qm__task_backups(const char *subject, GError **error)
 {
     static const qm_op_callbacks callbacks = {.report = on_report,
                                               .poll_cancel = poll_cancel};
@@ -277,22 +277,25 @@ qm__backups_main(void)
     pass p = {.ctx = {.callbacks = &callbacks,
                       .opaque = &p,
                       .cancellable = cancellable,
-                      .timeout = CALL_S}};
+                      .timeout = CALL_S},
+              .nodes = g_strsplit(g_getenv(NODES), SEPARATOR, -1)};
+    g_auto(GStrv) settings = g_strsplit(g_getenv(SCHEDULE), SEPARATOR, -1);
     g_autoptr(GPtrArray) vms = NULL;
-    g_autoptr(qm_cib) cib = NULL;
 
     (void) signal(SIGTERM, on_signal);
-    if (!qm__this_node(&p.self, NULL) ||
-        !qm__cib_load(qm__op_deadline(&p.ctx), &cib, NULL) ||
-        !qm__vm_reports_all(&p.ctx, &vms, NULL)) {
-        again_in(&p, SOON);
-    } else if (qm__backup_schedule_read(cib, &p.schedule)) {
+    survey_write_time(DUE, "",
+                      qm__deadline_in(RETRY_MIN)); /* if it is killed */
+    if (qm__backup_schedule_parse(settings, &p.schedule, NULL))
         p.start_us = qm__backup_schedule_last(&p.schedule, g_get_real_time());
-        p.nodes = qm__schedule_nodes(cib);
-        if (p.start_us != 0)
-            run_pass(&p, vms);
-    }
+    if (!qm__this_node(&p.self, NULL) ||
+        !qm__vm_reports_all(&p.ctx, &vms, NULL))
+        again_in(&p, SOON);
+    else if (p.start_us != 0)
+        run_pass(&p, vms);
+    if (ending)
+        again_in(&p, SOON);
+    survey_write_time(DUE, "", p.again != 0 ? qm__deadline_in(p.again) : 0);
     qm__backup_schedule_clear(&p.schedule);
     g_strfreev(p.nodes);
-    return (int) (p.again / SOON);
+    return true;
 }

@@ -7,11 +7,11 @@
  * quickmigd's part of the backup schedule.
  */
 #include "pacemaker/model/cib-model.h"
+#include "task.h"
 
-/* In each survey: notes whether anything may be due.  @vms: survey_vm. */
-void qm__backups_note(const qm_cib *cib, const GPtrArray *vms);
-/* In the daemon: starts "quickmigd --backups" if so, which ends with it. */
-void qm__backups_poll(void);
-int qm__backups_main(void);
+/* In each survey: starts a pass if anything may be due.  @vms: survey_vm. */
+void qm__backups_poll(const qm_cib *cib, const GPtrArray *vms);
+/* The pass.  It is cancelled when quickmigd ends. */
+qm_task_function qm__task_backups;
 
 #endif

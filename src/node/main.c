@@ -29,7 +29,6 @@
 #include "idle-copies.h"
 #include "node/reporter/reporter.h"
 #include "ops/registry.h"
-#include "backups.h"
 
 #define EXIT_BAD_USE 2
 /* One that was killed may have left it to a child that it had just forked. */
@@ -124,17 +123,10 @@ take_seat(node *n)
 }
 
 static void
-survey_ended(int code, void *unused)
-{
-    qm__backups_poll();
-}
-
-static void
 survey(node *n)
 {
     if (n->peer != NULL)
-        (void) qm__role_spawn(QM_ROLE_SURVEY,
-                              &(qm_role_order){.ended = survey_ended});
+        (void) qm__role_spawn(QM_ROLE_SURVEY, NULL);
 }
 
 static void

@@ -73,9 +73,6 @@ const qm_role_row qm__roles[QM_ROLE_COUNT] = {
     [QM_ROLE_FIRMWARE] = {"--firmware", qm__firmware_main,
                           "UEFI variables and TPMs are left to the monitors",
                           .limit = 1},
-    [QM_ROLE_BACKUPS] = {"--backups", qm__backups_main,
-                         "cannot start the scheduled backups", .limit = 1,
-                         .at_end = SIGTERM},
     [QM_ROLE_REHEARSALS] = {"--rehearsals", qm__rehearsals_main,
                             "cannot rehearse failovers", .limit = 1,
                             .at_end = SIGKILL, .lifeline = true},
@@ -101,4 +98,5 @@ const qm_task_row qm__tasks[QM_TASK_COUNT] = {
     [QM_TASK_HEALTH] = {"health", qm__task_health, .concurrent = true},
     [QM_TASK_IDLE_COPIES] = {"idle-copies", qm__task_idle_copies,
                              .timeout_s = 600},
+    [QM_TASK_BACKUPS] = {"backups", .run = qm__task_backups},
 };

@@ -290,7 +290,6 @@ report(survey *s)
     write_metrics(s);
     survey_evacuate(s);
     survey_limits(s);
-    qm__backups_note(s->cib, s->vms);
 }
 
 /* One at a time, or the slower one would publish its older results last. */
@@ -325,6 +324,8 @@ qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
         report(&s);
     else if (s.batch != NULL)
         publish(&s);
+    if (s.vms != NULL) /* also while libvirt is down */
+        qm__backups_poll(s.cib, s.vms);
     return ok;
 }
 

@@ -21,6 +21,7 @@ typedef enum {
     QM_TASK_END_RBD,
     QM_TASK_HEALTH,
     QM_TASK_IDLE_COPIES,
+    QM_TASK_BACKUPS,
     QM_TASK_COUNT
 } qm_task;
 
