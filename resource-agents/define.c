@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A hand-written resource may have no vault yet, lack its operations, or find
- * its guest running under libvirt.  `quickmigd --define` changes that, and the
+ * its guest running under libvirt.  A task of quickmigd changes that, and the
  * actions here decide when it runs.
  *
  * Invariant: a guest that a probe has found counts as running until it is
@@ -85,7 +85,7 @@ look_up_vault(definer *d)
         set_param(d, "vault", qm__attr(r->meta, QM_META_VAULT));
 }
 
-/* --- quickmigd --define -------------------------------------------------- */
+/* --- quickmigd's task ---------------------------------------------------- */
 
 static bool
 read_answer(int fd, int64_t deadline, GString *text, GError **error)
@@ -114,16 +114,16 @@ read_answer(int fd, int64_t deadline, GString *text, GError **error)
         return qm__fail(error, QM_ERROR_INVALID, "%s",
                         text->str + strlen(QM_DEFINE_REFUSED));
     return qm__fail(error, QM_ERROR_IO,
-                    "quickmigd --define has died; see its log");
+                    "quickmigd has died while protecting it; see its log");
 }
 
 /* It goes on after @deadline. */
 static bool
 define(definer *d, int64_t deadline, GError **error)
 {
-    const char *argv[] = {QM_SBINDIR "/quickmigd", "--define", NULL};
-    g_auto(GStrv) environment = g_environ_setenv(
-        g_get_environ(), QM_DEFINE_RESOURCE, d->a->resource, TRUE);
+    const char *argv[] = {QM_SBINDIR "/quickmigd", "--task", NULL};
+    g_auto(GStrv) environment =
+        qm__task_environment(QM_DEFINE_TASK, d->a->resource);
     g_autoptr(GString) text = g_string_new(NULL);
     g_auto(GStrv) lines = NULL;
     g_auto(qm_fd) fd = -1;

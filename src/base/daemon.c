@@ -56,6 +56,14 @@ qm__reporter_environment(void)
                             "PATH", SERVICE_PATH, FALSE);
 }
 
+GStrv
+qm__task_environment(const char *name, const char *subject)
+{
+    GStrv named = g_environ_setenv(g_get_environ(), QM_TASK_NAME, name, TRUE);
+
+    return g_environ_setenv(named, QM_TASK_SUBJECT, subject, TRUE);
+}
+
 void
 qm__reconcile_request(void)
 {

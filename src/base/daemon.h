@@ -15,6 +15,12 @@
 
 #define QM_NODE_SPEED_FILE "migration-speed" /* see qm__node_speed() */
 
+/* The environment of `quickmigd --task`; see node/task.h. */
+#define QM_TASK_NAME    "QM_TASK_NAME"
+#define QM_TASK_SUBJECT "QM_TASK_SUBJECT"
+/* This process's environment with those two.  The caller frees. */
+GStrv qm__task_environment(const char *name, const char *subject);
+
 bool qm__daemon_runs(void);
 bool qm__reporter_runs(void);
 /* The reporter's environment; without one, that of a systemd service.  The

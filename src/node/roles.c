@@ -7,6 +7,7 @@
 #include "config.h"
 #include <signal.h>
 #include "backups.h"
+#include "engine/state/found-guest.h"
 #include "idle-copies.h"
 #include "node.h"
 #include "node/reconcile/reconcile.h"
@@ -80,8 +81,6 @@ const qm_role_row qm__roles[QM_ROLE_COUNT] = {
     [QM_ROLE_TASK] = {"--task", qm__task_main,
                       .failure = "cannot start a task"},
     [QM_ROLE_SPREAD] = {"--spread", .run = spread_main},
-    [QM_ROLE_DEFINE] = {"--define", qm__define_main,
-                        .failure = "cannot complete the VMs' resources"},
 };
 
 const qm_task_row qm__tasks[QM_TASK_COUNT] = {
@@ -99,4 +98,5 @@ const qm_task_row qm__tasks[QM_TASK_COUNT] = {
     [QM_TASK_IDLE_COPIES] = {"idle-copies", qm__task_idle_copies,
                              .timeout_s = 600},
     [QM_TASK_BACKUPS] = {"backups", .run = qm__task_backups},
+    [QM_TASK_DEFINE] = {QM_DEFINE_TASK, qm__task_define, .concurrent = true},
 };

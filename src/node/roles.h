@@ -24,7 +24,6 @@ typedef enum {
     QM_ROLE_REHEARSE,
     QM_ROLE_TASK,
     QM_ROLE_SPREAD,
-    QM_ROLE_DEFINE,
     QM_ROLE_COUNT
 } qm_role;
 

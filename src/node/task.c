@@ -5,15 +5,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "base/daemon.h"
 #include "base/log.h"
 #include "base/runtime.h"
 #include "pacemaker/model/list.h"
 #include "node/reconcile/memory.h"
 #include "roles.h"
 #include "task.h"
-
-#define NAME    "QM_TASK_NAME"
-#define SUBJECT "QM_TASK_SUBJECT"
 
 static char *
 lock_path(qm_task task, const char *subject)
@@ -44,8 +42,8 @@ qm__task_kill(qm_task task, const char *subject)
 bool
 qm__task_start(qm_task task, const char *subject, const char *const *settings)
 {
-    const char *const own[] = {NAME, qm__tasks[task].name, SUBJECT, subject,
-                               NULL};
+    const char *const own[] = {QM_TASK_NAME, qm__tasks[task].name,
+                               QM_TASK_SUBJECT, subject, NULL};
     const qm_role_order order = {.settings = own, .more_settings = settings};
 
     return (!qm__tasks[task].concurrent &&
@@ -71,7 +69,8 @@ run(qm_task task, const char *subject, GError **error)
     g_autoptr(qm_lock) lock = NULL;
 
     (void) alarm(row->timeout_s);
-    (void) g_mkdir_with_parents(dir, 0700); /* else the lock fails */
+    if (!row->concurrent)
+        (void) g_mkdir_with_parents(dir, 0700); /* else the lock fails */
     return (row->concurrent ||
             qm__lock_take(path, "the same task", 0, &lock, error)) &&
            row->run(subject, error);
@@ -80,12 +79,12 @@ run(qm_task task, const char *subject, GError **error)
 int
 qm__task_main(void)
 {
-    const char *subject = g_getenv(SUBJECT);
+    const char *subject = g_getenv(QM_TASK_SUBJECT);
 
     for (qm_task task = 0; subject != NULL && task < QM_TASK_COUNT; task++) {
         g_autoptr(GError) why = NULL;
 
-        if (!qm__same(qm__tasks[task].name, g_getenv(NAME)))
+        if (!qm__same(qm__tasks[task].name, g_getenv(QM_TASK_NAME)))
             continue;
         if (run(task, subject, &why))
             return EXIT_SUCCESS;

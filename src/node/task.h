@@ -4,8 +4,9 @@
 #define QM_NODE_TASK_H
 
 /*
- * A task is work that may take long or hang, and whose end nobody awaits.  It
- * runs in a process of its own, `quickmigd --task`.  roles.c has the table.
+ * A task is work that may take long or hang, and whose end the daemon does not
+ * await.  It runs in a process of its own, `quickmigd --task`.  roles.c has the
+ * table.  Whoever needs a task's output runs it with qm__task_environment().
  */
 #include "engine/local.h"
 
@@ -22,6 +23,7 @@ typedef enum {
     QM_TASK_HEALTH,
     QM_TASK_IDLE_COPIES,
     QM_TASK_BACKUPS,
+    QM_TASK_DEFINE,
     QM_TASK_COUNT
 } qm_task;
 

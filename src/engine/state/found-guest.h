@@ -21,14 +21,14 @@ void qm__found_guest_clear(const char *resource);
 bool qm__found_guest_uuid(qm_vm *vm, const char *name, int64_t deadline,
                           uint8_t *ret_uuid);
 
-/* The lock that quickmigd --define holds for @resource.  The caller frees. */
+/* The lock that the task below holds for @resource.  The caller frees. */
 char *qm__define_lock_path(const char *resource);
 
-/* The environment of quickmigd --define, when the agent runs it. */
-#define QM_DEFINE_RESOURCE "QM_DEFINE_RESOURCE"
-#define QM_DEFINE_STARTS   "QM_DEFINE_STARTS"
-/* Its output then is one of these lines, followed by the resource's parameters
- * or by the cause. */
+/* The task of quickmigd that protects a hand-written resource's VM. */
+#define QM_DEFINE_TASK   "define"
+#define QM_DEFINE_STARTS "QM_DEFINE_STARTS" /* in its environment */
+/* For one resource, its output is one of these lines, followed by the
+ * resource's parameters or by the cause. */
 #define QM_DEFINE_DONE    "done\n"
 #define QM_DEFINE_FAILED  "failed\n"
 #define QM_DEFINE_REFUSED "refused\n" /* the VM must not be started */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * `quickmigd --define` protects the VMs of hand-written resources
+ * The task "define" protects the VMs of hand-written resources
  * (ops/protect/define.h).  The agent runs it for one resource, and the reporter
  * for all that are due.  It needs no daemon, since it may have to add that.
  */
@@ -9,11 +9,9 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 #include "base/log.h"
 #include "engine/state/found-guest.h"
-#include "node/roles.h"
 #include "ops/protect/define.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/edit/vm-complete.h"
@@ -56,7 +54,7 @@ on_ready(GStrv params)
     answer(QM_DEFINE_DONE, text != NULL ? text : "");
 }
 
-static bool
+static void
 define(const qm_define_request *request)
 {
     g_autoptr(GError) why = NULL;
@@ -64,15 +62,14 @@ define(const qm_define_request *request)
 
     qm__log_set_context(request->resource, NULL);
     if (qm__op_define(&context, request, &may_start, &why))
-        return true;
+        return;
     qm__warning("cannot protect %s: %s", request->resource, why->message);
     if (request->ready != NULL)
         answer(may_start ? QM_DEFINE_FAILED : QM_DEFINE_REFUSED, why->message);
-    return false;
 }
 
 /* A change of the CIB would abort a migration's transition. */
-static bool
+static void
 define_all(void)
 {
     g_autofree char *path = qm__define_lock_path("");
@@ -80,34 +77,34 @@ define_all(void)
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_cib) cib = NULL;
     g_auto(GStrv) ids = NULL;
-    bool ok = true;
 
     if (!qm__lock_take(path, "the resources", until, &lock, NULL))
-        return false;
+        return;
     while (qm__cluster_is_migrating(qm__deadline_in(CALL)) &&
            qm__poll_again(QM_S, until))
         ;
     if (!qm__cib_load(qm__deadline_in(CALL), &cib, NULL))
-        return false;
+        return;
     ids = qm__defines_due(cib);
     for (char **id = ids; *id != NULL; id++)
-        ok &= define(&(qm_define_request){.resource = *id});
-    return ok;
+        define(&(qm_define_request){.resource = *id});
 }
 
-int
-qm__define_main(void)
+bool
+qm__task_define(const char *resource, GError **error)
 {
-    const qm_define_request request = {.resource = g_getenv(QM_DEFINE_RESOURCE),
+    const qm_define_request request = {.resource = resource,
                                        .starts =
                                            g_getenv(QM_DEFINE_STARTS) != NULL,
                                        .ready = on_ready};
 
     (void) setsid(); /* it outlives an action that times out */
     (void) signal(SIGPIPE, SIG_IGN);
-    return (request.resource != NULL ? define(&request) : define_all())
-               ? EXIT_SUCCESS
-               : EXIT_FAILURE;
+    if (*resource != '\0')
+        define(&request);
+    else
+        define_all();
+    return true; /* it has logged its failures */
 }
 
 static bool
@@ -135,8 +132,8 @@ qm__defines_start(const qm_cib *cib)
     epoch = cib->epoch;
     last = g_str_hash(list);
     if (*ids != NULL && (is_new || qm__passed(again_at))) {
-        again_at = qm__deadline_in(AGAIN); /* it may fail */
-        (void) qm__role_spawn(QM_ROLE_DEFINE, NULL);
+        again_at = qm__deadline_in(AGAIN);               /* it may fail */
+        (void) qm__task_start(QM_TASK_DEFINE, "", NULL); /* it logs */
     }
     return !qm__passed(watch_until) && has_incomplete(cib);
 }

@@ -31,9 +31,10 @@ qm_task_function qm__task_evacuate, qm__task_balance;
 /* Adds the VMs whose start waits for storage to a health report. */
 void qm__reconcile_report_waiting(GString *entries);
 
-/* define.c.  Starts `quickmigd --define` if a resource in @cib needs it.
+/* define.c.  Starts the task if a resource in @cib needs it.
  * True: one may need it soon, after its probes or its start. */
 bool qm__defines_start(const qm_cib *cib);
-int qm__define_main(void);
+/* An empty subject: all resources that are due. */
+qm_task_function qm__task_define;
 
 #endif
