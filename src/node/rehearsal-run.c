@@ -22,37 +22,31 @@
 #include "survey.h"
 #include "base/daemon.h"
 
-#define TIMEOUT_MS   120000
-#define KILL_AFTER   (150 * QM_S)
-#define CALL         (20 * QM_S)
-#define SURVEY       (60 * QM_S)
-#define PAUSE_MS     3000 /* between automatic rehearsals */
-#define CHUNK        5    /* requested ones that are published together */
-#define NICE         10
-#define EXIT_UNKNOWN 3 /* the cluster has no such resource */
+#define TIMEOUT_MS 120000
+#define KILL_AFTER (150 * QM_S)
+#define CALL       (20 * QM_S)
+#define SURVEY     (60 * QM_S)
+#define PAUSE_MS   3000 /* between automatic rehearsals */
+#define CHUNK      5    /* requested ones that are published together */
+#define NICE       10
 
 /* --- one rehearsal ------------------------------------------------------- */
 
-int
-qm__rehearse_main(void)
+bool
+qm__task_rehearse(const char *resource, GError **error)
 {
     g_autoptr(GHashTable) results = qm__rehearsals_parse(NULL, 0);
     g_autoptr(qm_engine) e = NULL;
     g_autoptr(GError) why = NULL;
     g_autoptr(qm_config) config = NULL;
     g_autofree char *text = NULL;
-    char resource[QM_NAME_MAX];
 
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void) signal(SIGPIPE, SIG_IGN);
-    if (fgets(resource, sizeof resource, stdin) == NULL)
-        return EXIT_FAILURE;
-    if (!qm__cluster_config(g_strchomp(resource), qm__deadline_in(CALL),
-                            &config, &why)) {
-        (void) fputs(why->message, stdout);
-        return g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)
-                   ? EXIT_UNKNOWN
-                   : EXIT_FAILURE;
+    if (!qm__cluster_config(resource, qm__deadline_in(CALL), &config, &why)) {
+        if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+            (void) fputs(why->message, stdout);
+        return true;
     }
     e = qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
                                           .action = "rehearsal",
@@ -60,7 +54,8 @@ qm__rehearse_main(void)
                                           .timeout_ms = TIMEOUT_MS});
     g_hash_table_insert(results, g_strdup(resource), qm__engine_rehearse(e));
     text = qm__rehearsals_format(results, 0);
-    return puts(text) >= 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    (void) puts(text); /* this fails only if the batch has ended */
+    return true;
 }
 
 /* --- the batch ----------------------------------------------------------- */
@@ -80,7 +75,9 @@ static qm_rehearsal *
 attempt(const char *resource)
 {
     g_autofree char *program = g_strdup_printf("/proc/%d/exe", (int) getpid());
-    const char *const argv[] = {program, "--rehearse", NULL};
+    const char *const argv[] = {program, "--task", NULL};
+    g_auto(GStrv) environment =
+        qm__task_environment(qm__tasks[QM_TASK_REHEARSE].name, resource);
     int64_t began = g_get_real_time();
     g_autoptr(GHashTable) results = NULL;
     g_autoptr(GError) why = NULL;
@@ -88,9 +85,9 @@ attempt(const char *resource)
     qm_rehearsal *r = NULL;
     int code = EXIT_FAILURE;
 
-    (void) qm__spawn_fed(argv, resource, qm__deadline_in(KILL_AFTER), &code,
-                         &out, NULL, &why);
-    if (code == EXIT_UNKNOWN)
+    (void) qm__spawn_in(environment, argv, "", qm__deadline_in(KILL_AFTER),
+                        &code, &out, NULL, &why);
+    if (code == EXIT_SUCCESS && why == NULL && *out == '\0')
         return NULL;
     results = qm__rehearsals_parse(code == EXIT_SUCCESS ? out : NULL, began);
     if (g_hash_table_steal_extended(results, resource, (gpointer *) &key,

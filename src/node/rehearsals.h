@@ -10,6 +10,7 @@
 #include "base/runtime.h"
 #include "hints/peer.h"
 #include "rating/readiness.h"
+#include "task.h"
 
 /* --- rehearsal-results.c: files below /run/quickmig/rehearsal ------------- */
 
@@ -39,9 +40,9 @@ void qm__rehearsals_publish(int64_t deadline);
 /* `quickmigd --rehearsals`: sweeps, then runs a batch.  One of due rehearsals
  * ends early when its standard input is closed. */
 int qm__rehearsals_main(void);
-/* `quickmigd --rehearse`: the resource on standard input, the result on
- * standard output. */
-int qm__rehearse_main(void);
+/* One of the batch.  It prints its result, or the cause of having none; nothing
+ * if the cluster has no such resource. */
+qm_task_function qm__task_rehearse;
 
 /* --- rehearsals.c: in the daemon ------------------------------------------ */
 

@@ -77,7 +77,6 @@ const qm_role_row qm__roles[QM_ROLE_COUNT] = {
     [QM_ROLE_REHEARSALS] = {"--rehearsals", qm__rehearsals_main,
                             "cannot rehearse failovers", .limit = 1,
                             .at_end = SIGKILL, .lifeline = true},
-    [QM_ROLE_REHEARSE] = {"--rehearse", .run = qm__rehearse_main},
     [QM_ROLE_TASK] = {"--task", qm__task_main,
                       .failure = "cannot start a task"},
     [QM_ROLE_SPREAD] = {"--spread", .run = spread_main},
@@ -99,4 +98,5 @@ const qm_task_row qm__tasks[QM_TASK_COUNT] = {
                              .timeout_s = 600},
     [QM_TASK_BACKUPS] = {"backups", .run = qm__task_backups},
     [QM_TASK_DEFINE] = {QM_DEFINE_TASK, qm__task_define, .concurrent = true},
+    [QM_TASK_REHEARSE] = {"rehearse", qm__task_rehearse, .concurrent = true},
 };

@@ -24,6 +24,7 @@ typedef enum {
     QM_TASK_IDLE_COPIES,
     QM_TASK_BACKUPS,
     QM_TASK_DEFINE,
+    QM_TASK_REHEARSE,
     QM_TASK_COUNT
 } qm_task;
 

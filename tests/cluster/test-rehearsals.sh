@@ -118,7 +118,7 @@ kills() {
     everything >"$CONTROL/before"
     for phase in prepare started; do
         hold "$phase" vm2
-        kill_on_n2 '/exe --rehearse$'
+        kill_on_n2 '/exe --task$'
         release '^unverified .*killed'
     done
     hold started vm2
