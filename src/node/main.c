@@ -255,6 +255,7 @@ serve(node *n)
     qm__roles_end();
     qm__rehearsals_end();
     qm__evacuate_end();
+    qm__survey_end();
     qm__reconcile_end();
     leave_seat(n);
     g_main_loop_unref(n->loop);

@@ -32,6 +32,8 @@ int qm__survey_main(void);
 void qm__survey_hurry(void);
 /* When the last one began to read, monotonic µs; 0: never. */
 int64_t qm__survey_began(void);
+/* quickmigd is ending: lifts this node's bans. */
+void qm__survey_end(void);
 /* What `quickmigd --spread` does; see survey-spread.c. */
 int qm__spread_main(void);
 

@@ -41,6 +41,7 @@
 #define POLL     (500 * QM_MS)
 #define CALL     (10 * QM_S)
 #define SPREAD   (5 * QM_S) /* VMs may wait for it */
+#define END      (2 * QM_S) /* a stop waits for it */
 
 static int64_t
 call_deadline(const survey *s)
@@ -339,6 +340,15 @@ lift_bans(void)
         return;
     survey_reconsider(&s);
     publish(&s);
+}
+
+void
+qm__survey_end(void)
+{
+    g_auto(survey) s = {.deadline = qm__deadline_in(END)};
+
+    if (listen(&s, NULL)) /* else the attributes end with the cluster */
+        qm__attributes_end(s.cib, s.self, s.deadline);
 }
 
 /* The file "bans" names a VM that this node bans, or is empty.  Without it, the

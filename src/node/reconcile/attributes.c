@@ -219,19 +219,12 @@ qm__attributes_begin(void)
 }
 
 void
-qm__attributes_end(int64_t deadline)
+qm__attributes_end(const qm_cib *cib, const char *self, int64_t deadline)
 {
     g_autoptr(GStrvBuilder) banned = g_strv_builder_new();
-    g_autoptr(qm_cluster) cluster = NULL;
-    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) names = NULL;
-    const char *self;
 
-    if (!qm__cluster_open(deadline, &cluster, NULL) ||
-        !qm__cib_load(deadline, &cib, NULL))
-        return; /* the attributes end with the cluster */
-    self = qm__cluster_self(cluster)->name;
     QM_EACH (r, cib->primitives) {
         g_autofree char *name = g_strconcat(QM_TOLD_ELIGIBLE, r->id, NULL);
 

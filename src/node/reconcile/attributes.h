@@ -49,6 +49,6 @@ bool qm__attributes_need_survey(void);
 /* Forgets what an earlier quickmigd wanted. */
 void qm__attributes_begin(void);
 /* Lifts this node's bans, which nobody else would do. */
-void qm__attributes_end(int64_t deadline);
+void qm__attributes_end(const qm_cib *cib, const char *self, int64_t deadline);
 
 #endif

@@ -21,7 +21,6 @@
 #define AGAIN_S 5                 /* after a pass that failed */
 /* An agent asks for a pass before Pacemaker has recorded its result. */
 #define FOLLOW_UP (2 * QM_S)
-#define END_TIME  (2 * QM_S) /* a stop waits for it */
 
 static struct {
     int64_t due, follow_up;
@@ -76,7 +75,6 @@ qm__reconcile_begin(void)
 void
 qm__reconcile_end(void)
 {
-    qm__attributes_end(qm__deadline_in(END_TIME));
     /* It may be Pacemaker's end, too. */
     (void) qm__loss_report_withdraw(qm__deadline_in(QM_S), NULL);
 }
