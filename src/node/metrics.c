@@ -233,6 +233,24 @@ guest_health(GString *out, const GArray *vms)
     }
 }
 
+static const struct {
+    const char *name, *unit, *help;
+    size_t offset;
+} gauges[] = {
+    {"vm_generation", NULL, "Raised whenever the VM's owner changes.",
+     offsetof(survey_past, generation)},
+    {"vm_failed_restores", NULL, "Restores of its saved state that failed.",
+     offsetof(survey_past, failed_restores)},
+    {"vm_backup_timestamp_seconds", "seconds",
+     "Its last good backup, since 1970; 0: none.",
+     offsetof(survey_past, backup_s)},
+    {"vm_backup_failed", NULL, "1: its last backup has failed.",
+     offsetof(survey_past, backup_failed)},
+    {"vm_backup_overdue", NULL,
+     "1: its last backup is older than its schedule allows.",
+     offsetof(survey_past, backup_overdue)},
+};
+
 static void
 virtual_machines(GString *out, const GArray *vms)
 {
@@ -241,36 +259,19 @@ virtual_machines(GString *out, const GArray *vms)
                    "1: it was started on this node and has not left.");
     QM_EACH_ITEM (const vm_seen, v, vms)
         metrics_number(out, "vm_here", v->vm->resource, "", v->vm->here);
-    metrics_family(out, "vm_generation", "gauge", NULL,
-                   "Raised whenever the VM's owner changes.");
-    plain(out, vms, "vm_generation", "", offsetof(survey_past, generation));
-    metrics_family(out, "vm_failed_restores", "gauge", NULL,
-                   "Restores of its saved state that failed.");
-    plain(out, vms, "vm_failed_restores", "",
-          offsetof(survey_past, failed_restores));
-    metrics_family(out, "vm_backup_timestamp_seconds", "gauge", "seconds",
-                   "Its last good backup, since 1970; 0: none.");
-    plain(out, vms, "vm_backup_timestamp_seconds", "",
-          offsetof(survey_past, backup_s));
-    metrics_family(out, "vm_backup_failed", "gauge", NULL,
-                   "1: its last backup has failed.");
-    plain(out, vms, "vm_backup_failed", "",
-          offsetof(survey_past, backup_failed));
-    metrics_family(out, "vm_backup_overdue", "gauge", NULL,
-                   "1: its last backup is older than its schedule allows.");
-    plain(out, vms, "vm_backup_overdue", "",
-          offsetof(survey_past, backup_overdue));
+    for (size_t i = 0; i < G_N_ELEMENTS(gauges); i++) {
+        metrics_family(out, gauges[i].name, "gauge", gauges[i].unit,
+                       gauges[i].help);
+        plain(out, vms, gauges[i].name, "", gauges[i].offset);
+    }
     health(out, vms);
     guest_health(out, vms);
     stalls(out, vms);
     metrics_family(out, "vm_no_carrier", "gauge", NULL,
                    "1: a network of the VM has lost its uplink on this node.");
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = g_array_index(vms, vm_seen, i).vm;
-
-        metrics_number(out, "vm_no_carrier", vm->resource, "",
-                       vm->no_carrier != NULL);
-    }
+    QM_EACH_ITEM (const vm_seen, v, vms)
+        metrics_number(out, "vm_no_carrier", v->vm->resource, "",
+                       v->vm->no_carrier != NULL);
     transitions(out, vms);
     pauses(out, vms);
     metrics_family(out, "image_bytes", "counter", "bytes",
@@ -284,48 +285,61 @@ virtual_machines(GString *out, const GArray *vms)
 /* --- gates --------------------------------------------------------------- */
 
 typedef struct {
-    const char *name, *more;
-    size_t offset; /* in qm_gate_status */
-    bool time;
-} gate_field;
-
-static void
-gate_family(GString *out, const GArray *vms, const gate_field *fields, size_t n)
-{
-    QM_EACH_ITEM (const vm_seen, v, vms)
-        QM_EACH_ITEM (const gate_seen, g, v->gates)
-            for (size_t f = 0; f < n; f++) {
-                uint64_t value =
-                    G_STRUCT_MEMBER(uint64_t, &g->status, fields[f].offset);
-                g_autofree char *more =
-                    g_strdup_printf(",disk=\"%s\"%s", g->disk, fields[f].more);
-
-                (fields[f].time ? seconds : metrics_number)(
-                    out, fields[f].name, v->vm->resource, more, value);
-            }
-}
+    const char *name, *unit, *help;
+    struct {
+        const char *more; /* NULL ends them */
+        size_t offset;
+    } samples[4];
+} gate_counter;
 
 #define AT(field) offsetof(qm_gate_status, field)
+#define OF(operation, field)                                                   \
+    {                                                                          \
+        ",operation=\"" operation "\"", AT(field)                              \
+    }
+
+static const gate_counter gate_counters[] = {
+    {"gate_requests",
+     NULL,
+     "Requests that ended.",
+     {OF("read", reads), OF("write", writes), OF("flush", flushes)}},
+    {"gate_seconds",
+     "seconds",
+     "Time from requests' arrival to their answer, summed.",
+     {OF("read", read_us), OF("write", write_us), OF("flush", flush_us)}},
+    {"gate_bytes",
+     "bytes",
+     "Data that the requests read or wrote.",
+     {OF("read", read_bytes), OF("write", written_bytes)}},
+    {"gate_errors", NULL, "Requests that failed.", {{"", AT(errors)}}},
+    {"gate_reconnects",
+     NULL,
+     "Reconnections to the iSCSI target.",
+     {{"", AT(reconnects)}}},
+};
+
+static void
+gate_family(GString *out, const GArray *vms, const gate_counter *c)
+{
+    g_autofree char *name = g_strconcat(c->name, "_total", NULL);
+
+    metrics_family(out, c->name, "counter", c->unit, c->help);
+    QM_EACH_ITEM (const vm_seen, v, vms)
+        QM_EACH_ITEM (const gate_seen, g, v->gates)
+            for (size_t i = 0; c->samples[i].more != NULL; i++) {
+                uint64_t value =
+                    G_STRUCT_MEMBER(uint64_t, &g->status, c->samples[i].offset);
+                g_autofree char *more = g_strdup_printf(
+                    ",disk=\"%s\"%s", g->disk, c->samples[i].more);
+
+                (g_strcmp0(c->unit, "seconds") == 0 ? seconds : metrics_number)(
+                    out, name, v->vm->resource, more, value);
+            }
+}
 
 static void
 gates(GString *out, const GArray *vms)
 {
-    static const gate_field requests[] = {
-        {"gate_requests_total", ",operation=\"read\"", AT(reads), false},
-        {"gate_requests_total", ",operation=\"write\"", AT(writes), false},
-        {"gate_requests_total", ",operation=\"flush\"", AT(flushes), false}};
-    static const gate_field times[] = {
-        {"gate_seconds_total", ",operation=\"read\"", AT(read_us), true},
-        {"gate_seconds_total", ",operation=\"write\"", AT(write_us), true},
-        {"gate_seconds_total", ",operation=\"flush\"", AT(flush_us), true}};
-    static const gate_field bytes[] = {
-        {"gate_bytes_total", ",operation=\"read\"", AT(read_bytes), false},
-        {"gate_bytes_total", ",operation=\"write\"", AT(written_bytes), false}};
-    static const gate_field errors[] = {
-        {"gate_errors_total", "", AT(errors), false}};
-    static const gate_field reconnects[] = {
-        {"gate_reconnects_total", "", AT(reconnects), false}};
-
     metrics_family(out, "gate_state", "gauge", NULL, "State of a disk's gate.");
     QM_EACH_ITEM (const vm_seen, v, vms)
         QM_EACH_ITEM (const gate_seen, g, v->gates)
@@ -337,21 +351,8 @@ gates(GString *out, const GArray *vms)
                 metrics_number(out, "gate_state", v->vm->resource, more,
                                (int) g->status.state == s);
             }
-    metrics_family(out, "gate_requests", "counter", NULL,
-                   "Requests that ended.");
-    gate_family(out, vms, requests, G_N_ELEMENTS(requests));
-    metrics_family(out, "gate_seconds", "counter", "seconds",
-                   "Time from requests' arrival to their answer, summed.");
-    gate_family(out, vms, times, G_N_ELEMENTS(times));
-    metrics_family(out, "gate_bytes", "counter", "bytes",
-                   "Data that the requests read or wrote.");
-    gate_family(out, vms, bytes, G_N_ELEMENTS(bytes));
-    metrics_family(out, "gate_errors", "counter", NULL,
-                   "Requests that failed.");
-    gate_family(out, vms, errors, G_N_ELEMENTS(errors));
-    metrics_family(out, "gate_reconnects", "counter", NULL,
-                   "Reconnections to the iSCSI target.");
-    gate_family(out, vms, reconnects, G_N_ELEMENTS(reconnects));
+    for (size_t i = 0; i < G_N_ELEMENTS(gate_counters); i++)
+        gate_family(out, vms, &gate_counters[i]);
 }
 
 /* --- the node ------------------------------------------------------------ */
