@@ -134,24 +134,23 @@ static const field time_fields[] = {
 /* --- writing ------------------------------------------------------------- */
 
 static void
-add_text(JsonBuilder *b, const char *name, const char *value)
+add_text(JsonObject *o, const char *name, const char *value)
 {
     g_autofree char *valid = g_utf8_make_valid(value, -1);
 
-    json_builder_set_member_name(b, name);
-    json_builder_add_string_value(b, valid);
+    json_object_set_string_member(o, name, valid);
 }
 
 static void
-add_number(JsonBuilder *b, const char *name, uint64_t value)
+add_number(JsonObject *o, const char *name, uint64_t value)
 {
-    json_builder_set_member_name(b, name);
-    json_builder_add_int_value(b, (gint64) MIN(value, (uint64_t) NUMBER_MAX));
+    json_object_set_int_member(o, name,
+                               (gint64) MIN(value, (uint64_t) NUMBER_MAX));
 }
 
 /* Zeros and empty texts are left out. */
 static void
-add_fields(JsonBuilder *b, const field *fields, size_t n, const void *from)
+add_fields(JsonObject *o, const field *fields, size_t n, const void *from)
 {
     for (size_t i = 0; i < n; i++) {
         const char *at = (const char *) from + fields[i].offset;
@@ -159,7 +158,7 @@ add_fields(JsonBuilder *b, const field *fields, size_t n, const void *from)
 
         if (fields[i].type == FIELD_TEXT) {
             if (at[0] != '\0')
-                add_text(b, fields[i].name, at);
+                add_text(o, fields[i].name, at);
             continue;
         }
         if (fields[i].type == FIELD_U32) {
@@ -171,7 +170,7 @@ add_fields(JsonBuilder *b, const field *fields, size_t n, const void *from)
             memcpy(&value, at, sizeof value);
         }
         if (value != 0)
-            add_number(b, fields[i].name, value);
+            add_number(o, fields[i].name, value);
     }
 }
 
@@ -191,29 +190,23 @@ has_time(qm_message_kind kind)
 char *
 qm__message_to_json(const qm_message *m)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autoptr(JsonGenerator) generator = json_generator_new();
-    g_autoptr(JsonNode) root = NULL;
+    g_autoptr(JsonObject) o = json_object_new();
+    g_autoptr(JsonNode) root = json_node_init_object(json_node_alloc(), o);
     char uuid[UUID_STR_LEN];
 
     uuid_unparse_lower(m->job.uuid, uuid);
-    json_builder_begin_object(b);
-    add_number(b, "quickmig", FORMAT_VERSION);
-    add_text(b, "kind", kind_names[m->kind]);
-    add_text(b, "uuid", uuid);
-    add_text(b, "side", side_names[m->job.side]);
-    add_text(b, "phase", phase_names[m->job.phase]);
-    json_builder_set_member_name(b, "live");
-    json_builder_add_boolean_value(b, m->job.live);
-    add_fields(b, job_fields, G_N_ELEMENTS(job_fields), &m->job);
+    add_number(o, "quickmig", FORMAT_VERSION);
+    add_text(o, "kind", kind_names[m->kind]);
+    add_text(o, "uuid", uuid);
+    add_text(o, "side", side_names[m->job.side]);
+    add_text(o, "phase", phase_names[m->job.phase]);
+    json_object_set_boolean_member(o, "live", m->job.live);
+    add_fields(o, job_fields, G_N_ELEMENTS(job_fields), &m->job);
     if (has_offer(m->kind))
-        add_fields(b, offer_fields, G_N_ELEMENTS(offer_fields), &m->offer);
+        add_fields(o, offer_fields, G_N_ELEMENTS(offer_fields), &m->offer);
     if (has_time(m->kind))
-        add_fields(b, time_fields, G_N_ELEMENTS(time_fields), &m->time);
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
-    json_generator_set_root(generator, root);
-    return json_generator_to_data(generator, NULL);
+        add_fields(o, time_fields, G_N_ELEMENTS(time_fields), &m->time);
+    return json_to_string(root, FALSE);
 }
 
 /* --- reading ------------------------------------------------------------- */

@@ -165,12 +165,9 @@ look_for_daemons(qm_peer *p, cpg_handle_t handle)
 static qm_message *
 take_out(qm_peer *p)
 {
-    qm_message *m;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
 
-    g_mutex_lock(&p->mutex);
-    m = g_queue_pop_head(&p->out);
-    g_mutex_unlock(&p->mutex);
-    return m;
+    return g_queue_pop_head(&p->out);
 }
 
 /* @ret_busy: flow control: once more, a little later. */
@@ -202,12 +199,9 @@ send_all(qm_peer *p, cpg_handle_t handle, bool *ret_busy)
 static bool
 may_end(qm_peer *p)
 {
-    bool end;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
 
-    g_mutex_lock(&p->mutex);
-    end = p->end && g_queue_is_empty(&p->out);
-    g_mutex_unlock(&p->mutex);
-    return end;
+    return p->end && g_queue_is_empty(&p->out);
 }
 
 /* Until the user leaves, or corosync does.  @daemons: 0: no seat there. */
@@ -323,19 +317,15 @@ static bool
 await_seat(qm_peer *p, int64_t deadline, GError **error)
 {
     gint64 until = g_get_monotonic_time() + qm__remaining(deadline);
-    bool joined;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
 
-    g_mutex_lock(&p->mutex);
     while (!p->joined && !p->lost &&
            g_cond_wait_until(&p->changed, &p->mutex, until))
         ;
-    joined = p->joined && !p->lost;
-    if (!joined)
-        g_set_error(error, QM_ERROR, p->lost ? QM_ERROR_IO : QM_ERROR_TIMEOUT,
+    return (p->joined && !p->lost) ||
+           qm__fail(error, p->lost ? QM_ERROR_IO : QM_ERROR_TIMEOUT,
                     "cannot join corosync's process group %s: %s", GROUP_ALL,
                     p->lost ? p->why : "corosync does not answer");
-    g_mutex_unlock(&p->mutex);
-    return joined;
 }
 
 bool
@@ -377,18 +367,14 @@ qm__peer_fd(const qm_peer *p)
 bool
 qm__peer_next(qm_peer *p, qm_message *ret_message)
 {
-    qm_message *m;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
+    g_autofree qm_message *m = g_queue_pop_head(&p->in);
 
-    g_mutex_lock(&p->mutex);
-    m = g_queue_pop_head(&p->in);
     if (m == NULL)
         qm__event_clear(p->in_fd);
-    g_mutex_unlock(&p->mutex);
-    if (m == NULL)
-        return false;
-    *ret_message = *m;
-    g_free(m);
-    return true;
+    else
+        *ret_message = *m;
+    return m != NULL;
 }
 
 void
@@ -407,33 +393,26 @@ qm__peer_send(qm_peer *p, const qm_message *message)
 bool
 qm__peer_has_daemon(qm_peer *p, uint32_t node_id)
 {
-    bool found = false;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
 
-    g_mutex_lock(&p->mutex);
     for (guint i = 0; i < p->daemons->len; i++)
-        found |= g_array_index(p->daemons, uint32_t, i) == node_id;
-    g_mutex_unlock(&p->mutex);
-    return found;
+        if (g_array_index(p->daemons, uint32_t, i) == node_id)
+            return true;
+    return false;
 }
 
 guint
 qm__peer_daemons(qm_peer *p)
 {
-    guint n;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
 
-    g_mutex_lock(&p->mutex);
-    n = p->daemons->len;
-    g_mutex_unlock(&p->mutex);
-    return n;
+    return p->daemons->len;
 }
 
 bool
 qm__peer_lost(qm_peer *p)
 {
-    bool lost;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&p->mutex);
 
-    g_mutex_lock(&p->mutex);
-    lost = p->lost;
-    g_mutex_unlock(&p->mutex);
-    return lost;
+    return p->lost;
 }
