@@ -7,12 +7,12 @@
 #include "config.h"
 #include <string.h>
 #include <sys/stat.h>
-#include <utime.h>
 #include "base/each.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
 #include "definitions.h"
+#include "survey.h"
 #include "vault/definition.h"
 
 #define DAY_S  86400
@@ -22,15 +22,10 @@
 void
 qm__definitions_expire(const uint8_t *uuid)
 {
-    static const struct utimbuf long_ago;
     g_autoptr(GPtrArray) all = qm__definitions_of(uuid);
 
-    QM_EACH_IN (const qm_definition, d, all) {
-        g_autofree char *path =
-            g_strdup_printf("%s/survey/%s.xml", qm__run_dir(), d->resource);
-
-        (void) utime(path, &long_ago); /* a missing one is due anyway */
-    }
+    QM_EACH_IN (const qm_definition, d, all)
+        survey_file_expire(survey_dir(), d->resource, ".xml");
 }
 
 static bool

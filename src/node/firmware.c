@@ -15,6 +15,7 @@
 #include <sys/inotify.h>
 #include <glib-unix.h>
 #include <uuid/uuid.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "base/fd.h"
 #include "base/mounts.h"
@@ -34,11 +35,9 @@
 static bool
 is_due(const uint8_t *uuid)
 {
-    qm_fw_note note;
-    bool due = qm__fw_note_read(uuid, &note) && qm__fw_note_is_due(&note);
+    g_auto(qm_fw_note) note = {0};
 
-    qm__fw_note_clear(&note);
-    return due;
+    return qm__fw_note_read(uuid, &note) && qm__fw_note_is_due(&note);
 }
 
 /* Calls @each for every VM on this node; stops when it says false. */
@@ -46,16 +45,11 @@ static void
 each_vm(bool (*each)(const uint8_t *uuid, void *opaque), void *opaque)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), "vm", NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
-    bool more = true;
+    uuid_t uuid;
 
-    while (more && dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
-        uuid_t uuid;
-
-        if (uuid_parse(name, uuid) == 0)
-            more = each(uuid, opaque);
-    }
+    QM_EACH_FILE (name, path)
+        if (uuid_parse(name, uuid) == 0 && !each(uuid, opaque))
+            return;
 }
 
 /* --- the process ---------------------------------------------------------- */

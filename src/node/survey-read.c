@@ -249,14 +249,11 @@ read_bound(const char *dir, const char *resource, const char *self)
 static void
 take_copy(const char *dir, const char *self, survey_vm *vm)
 {
-    g_autofree char *text = survey_read(dir, vm->resource, ".xml");
-    g_autofree char *xml = NULL, *mapped = NULL;
+    g_autofree char *xml = survey_read(dir, vm->resource, ".xml");
+    g_autofree char *mapped = NULL;
 
-    if (text == NULL || !qm__needs_copy(text, &xml, NULL))
-        return;
-    if (strcmp(text, xml) != 0) /* an earlier version kept all of it */
-        survey_write(dir, vm->resource, ".xml", xml);
-    if (vm->map != NULL && qm__netmap_apply(vm->map, self, xml, &mapped, NULL))
+    if (xml != NULL && vm->map != NULL &&
+        qm__netmap_apply(vm->map, self, xml, &mapped, NULL))
         (void) qm__needs_parse(mapped, &vm->needs, NULL);
 }
 
