@@ -20,6 +20,7 @@
 #define AGAIN      QM_S /* after libvirt has failed */
 
 typedef struct {
+    const qm_stopping *stop;
     qm_engine *e;
     const uint8_t *uuid;
     bool yield, agent_asked;
@@ -72,8 +73,8 @@ keep_waiting(void *opaque, GError **error)
 }
 
 /* REFUSED: it cannot run.  CANCELLED: see keep_waiting().  A libvirt that fails
- * says nothing about the guest.  Without the record, a paused domain may be the
- * source of a committed save. */
+ * says nothing about the guest, but its process does.  Without the record, a
+ * paused domain may be the source of a committed save. */
 static bool
 ask(waiting *w, bool held, int64_t limit, GError **error)
 {
@@ -93,6 +94,9 @@ ask(waiting *w, bool held, int64_t limit, GError **error)
             if (qm__vm_shutdown_while(e->vm, limit, keep_waiting, w, &why))
                 return true;
         }
+        if (!e->job.postponed && !qm__stop_has_qemu(w->stop) &&
+            !qm__may_start_late(&w->stop->vm))
+            return true;
         if (why->code == QM_ERROR_REFUSED || why->code == QM_ERROR_CANCELLED ||
             why->code == QM_ERROR_MISMATCH || qm__remaining(limit) < 2 * AGAIN)
             return qm__propagate(error, &why);
@@ -141,7 +145,7 @@ qm__stop_shut_down(qm_stopping *s, GError **error)
     bool by_default = first && !failed &&
                       e->params.stop_action == QM_STOP_SAVE &&
                       qm__stop_prefers_shutdown(e);
-    waiting w = {.e = e, .uuid = s->vm.uuid, .yield = first};
+    waiting w = {.stop = s, .e = e, .uuid = s->vm.uuid, .yield = first};
     int64_t end = e->t.end;
 
     qm__engine_report(e, "stop", "%s",

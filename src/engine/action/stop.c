@@ -251,7 +251,7 @@ begin_attempt(qm_stopping *s)
 
 /* A save may pause the guest, so it is repeated less and less often.  The
  * watchdog postpones the stop meanwhile if a failover waits.  Once the guest is
- * ending, the lock is kept, or quickmigd would report that as a crash. */
+ * ending, the lock and the cause are kept, or that would count as a crash. */
 static bool
 retry(qm_stopping *s, GError **error)
 {
@@ -261,8 +261,10 @@ retry(qm_stopping *s, GError **error)
     s->unopened.params = s->e->params;
     s->unopened.t = s->e->t;
     s->unopened.record = s->e->record;
-    if (s->ended != NULL || (s->facts & QM_IS_ASKED))
+    if (s->ended != NULL || (s->facts & QM_IS_ASKED)) {
         s->unopened.lock = g_steal_pointer(&s->e->lock);
+        s->unopened.save.cause = s->e->save.cause;
+    }
     qm__engine_close(s->e);
     *s->e = s->unopened;
     s->unopened.lock = NULL;
