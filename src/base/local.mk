@@ -10,6 +10,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/cause.c \
 	src/base/cause.h \
 	src/base/clock.c \
+	src/base/codec.c \
 	src/base/codec.h \
 	src/base/crash.h \
 	src/base/crc32c.c \

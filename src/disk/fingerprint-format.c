@@ -11,19 +11,30 @@
 #include "fingerprint.h"
 
 #define FORMAT_VERSION 1
+#define HEADER_BYTES   24
 
-enum { AT_NODE = 4, AT_IMAGE = 8, AT_GENERATION = 16, HEADER_BYTES = 24 };
+static const qm_stored header_layout[] = {
+    QM_STORED(4, qm_fingerprints, node_id),
+    QM_STORED(8, qm_fingerprints, image_id),
+    QM_STORED(16, qm_fingerprints, generation),
+    {0},
+};
 
 /* An entry; with HAS_RECENT the slots follow it. */
+static const qm_stored entry_layout[] = {
+    QM_STORED(0, qm_fingerprint, target),
+    QM_STORED(32, qm_fingerprint, depth),
+    QM_STORED(40, qm_fingerprint, size),
+    QM_STORED(48, qm_fingerprint, mtime_us),
+    QM_STORED(56, qm_fingerprint, inode),
+    QM_STORED(64, qm_fingerprint, holder),
+    QM_STORED(72, qm_fingerprint, hash),
+    {0},
+};
+
 enum {
-    AT_DEPTH = 32,
     AT_FLAGS = 36,
-    AT_SIZE = 40,
-    AT_MTIME = 48,
-    AT_INODE = 56,
-    AT_HOLDER = 64,
-    AT_HASH = 72,
-    ENTRY_BYTES = AT_HASH + QM_SAMPLE_HASH,
+    ENTRY_BYTES = 72 + QM_SAMPLE_HASH,
     LONG_ENTRY_BYTES = ENTRY_BYTES + 8 * QM_RECENT_SLOTS,
 };
 
@@ -82,14 +93,8 @@ entry_out(const qm_fingerprint *p, uint32_t flags, GByteArray *out)
         qm__put64(buf + ENTRY_BYTES + 8 * i, p->recent.slots[i]);
         flags |= p->recent.slots[i] != 0 ? HAS_RECENT : 0;
     }
-    g_strlcpy((char *) buf, p->target, sizeof p->target);
-    qm__put32(buf + AT_DEPTH, p->depth);
+    qm__layout_out(entry_layout, p, buf);
     qm__put32(buf + AT_FLAGS, flags);
-    qm__put64(buf + AT_SIZE, p->size);
-    qm__put64(buf + AT_MTIME, (uint64_t) p->mtime_us);
-    qm__put64(buf + AT_INODE, p->inode);
-    qm__put64(buf + AT_HOLDER, p->holder);
-    memcpy(buf + AT_HASH, p->hash, QM_SAMPLE_HASH);
     g_byte_array_append(out, buf,
                         flags & HAS_RECENT ? LONG_ENTRY_BYTES : ENTRY_BYTES);
 }
@@ -116,9 +121,7 @@ qm__fingerprints_out(const qm_fingerprints *all)
     uint8_t header[HEADER_BYTES];
 
     qm__put32(header, FORMAT_VERSION);
-    qm__put32(header + AT_NODE, all->node_id);
-    qm__put64(header + AT_IMAGE, all->image_id);
-    qm__put64(header + AT_GENERATION, all->generation);
+    qm__layout_out(header_layout, all, header);
     g_byte_array_append(out, header, sizeof header);
     for (guint i = 0; i < all->layers->len; i++)
         layer_out(all, &g_array_index(all->layers, qm_fingerprint, i), out);
@@ -135,18 +138,13 @@ entry_in(const uint8_t *buf, size_t left, qm_fingerprint *p)
     if (left < length)
         return 0;
     *p = (qm_fingerprint){
-        .depth = qm__get32(buf + AT_DEPTH),
         .backing = flags & BACKING,
         .taken = flags & TAKEN,
         .sampled = flags & SAMPLED,
         .unchecked = flags & UNCHECKED,
-        .size = qm__get64(buf + AT_SIZE),
-        .mtime_us = (int64_t) qm__get64(buf + AT_MTIME),
-        .inode = qm__get64(buf + AT_INODE),
-        .holder = qm__get64(buf + AT_HOLDER),
     };
-    memcpy(p->target, buf, sizeof p->target - 1);
-    memcpy(p->hash, buf + AT_HASH, QM_SAMPLE_HASH);
+    qm__layout_in(entry_layout, buf, p);
+    p->target[sizeof p->target - 1] = '\0';
     for (size_t i = 0; i < QM_RECENT_SLOTS && (flags & HAS_RECENT); i++)
         p->recent.slots[i] = qm__get64(buf + ENTRY_BYTES + 8 * i);
     return length;
@@ -178,9 +176,7 @@ qm__fingerprints_in(GBytes *data)
 
     if (size < HEADER_BYTES || qm__get32(buf) != FORMAT_VERSION)
         return NULL;
-    all->node_id = qm__get32(buf + AT_NODE);
-    all->image_id = qm__get64(buf + AT_IMAGE);
-    all->generation = qm__get64(buf + AT_GENERATION);
+    qm__layout_in(header_layout, buf, all);
     for (size_t at = HEADER_BYTES; at < size;) {
         qm_fingerprint p;
         size_t length = entry_in(buf + at, size - at, &p);

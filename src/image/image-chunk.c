@@ -21,26 +21,31 @@
 enum {
     AT_MAGIC = 0,
     AT_VERSION = 8,
-    AT_FLAGS = 12,
     AT_UUID = 16,
-    AT_IMAGE_ID = 32,
-    AT_SEQUENCE = 40,
-    AT_RAW = 48,
-    AT_STORED = 52,
-    AT_CODEC = 56,
-    AT_PAYLOAD_CRC = 60,
-    AT_TOTAL = 64,
-    AT_DIGEST = 72,
-    AT_CIPHER = 104,
-    AT_SALT = 112,
-    AT_KEY_CHECK = 128,
-    AT_TAG = 144,
     AT_END = 160,
     AT_RING_COUNT = 168,
     AT_RING_SENDER = 176,
     AT_RING_SLOTS = 208,
     AT_EXPOSED = 3280,
     AT_CRC = QM_CHUNK_HEADER - 4
+};
+
+static const qm_stored layout[] = {
+    QM_STORED(12, qm_chunk, flags),
+    QM_STORED(32, qm_chunk, image_id),
+    QM_STORED(40, qm_chunk, sequence),
+    QM_STORED(48, qm_chunk, raw_length),
+    QM_STORED(52, qm_chunk, stored_length),
+    QM_STORED(56, qm_chunk, codec),
+    QM_STORED(60, qm_chunk, payload_crc),
+    QM_STORED(64, qm_chunk, total_length),
+    QM_STORED(72, qm_chunk, digest),
+    QM_STORED(104, qm_chunk, cipher),
+    QM_STORED(112, qm_chunk, salt),
+    QM_STORED(128, qm_chunk, key_check),
+    QM_STORED(144, qm_chunk, tag),
+    QM_STORED(AT_END, qm_chunk, end),
+    {0},
 };
 
 #define SLOT_SIZE (QM_RING_ID_LEN + QM_RING_KEY_LEN)
@@ -62,20 +67,8 @@ qm__chunk_out(const qm_chunk *chunk, const uint8_t *vm_uuid, uint8_t *block)
     memset(block, 0, QM_CHUNK_HEADER);
     qm__put64(block + AT_MAGIC, MAGIC);
     qm__put32(block + AT_VERSION, version_for(chunk));
-    qm__put32(block + AT_FLAGS, chunk->flags);
     memcpy(block + AT_UUID, vm_uuid, QM_UUID_LEN);
-    qm__put64(block + AT_IMAGE_ID, chunk->image_id);
-    qm__put64(block + AT_SEQUENCE, chunk->sequence);
-    qm__put32(block + AT_RAW, chunk->raw_length);
-    qm__put32(block + AT_STORED, chunk->stored_length);
-    qm__put32(block + AT_CODEC, chunk->codec);
-    qm__put32(block + AT_PAYLOAD_CRC, chunk->payload_crc);
-    qm__put64(block + AT_TOTAL, chunk->total_length);
-    memcpy(block + AT_DIGEST, chunk->digest, QM_DIGEST_LEN);
-    qm__put32(block + AT_CIPHER, chunk->cipher);
-    memcpy(block + AT_SALT, chunk->salt, QM_SALT_LEN);
-    memcpy(block + AT_KEY_CHECK, chunk->key_check, QM_KEY_CHECK_LEN);
-    memcpy(block + AT_TAG, chunk->tag, QM_TAG_LEN);
+    qm__layout_out(layout, chunk, block);
     qm__chunk_set_end(block, chunk->end);
 }
 
@@ -137,26 +130,11 @@ check_version(uint32_t version, GError **error)
         FORMAT_VERSION, FORMAT_RING);
 }
 
-static bool
-get_cipher(const uint8_t *block, qm_chunk *c)
-{
-    uint32_t cipher = qm__get32(block + AT_CIPHER);
-
-    memcpy(c->salt, block + AT_SALT, QM_SALT_LEN);
-    memcpy(c->key_check, block + AT_KEY_CHECK, QM_KEY_CHECK_LEN);
-    memcpy(c->tag, block + AT_TAG, QM_TAG_LEN);
-    if (cipher > QM_CIPHER_RING)
-        return false;
-    c->cipher = (qm_cipher) cipher;
-    return true;
-}
-
 bool
 qm__chunk_in(const uint8_t *block, const uint8_t *vm_uuid, qm_chunk *ret_chunk,
              GError **error)
 {
     qm_chunk c = {0};
-    uint32_t codec;
 
     if (qm__get64(block + AT_MAGIC) != MAGIC)
         return corrupt("not there (bad magic)", error);
@@ -167,20 +145,10 @@ qm__chunk_in(const uint8_t *block, const uint8_t *vm_uuid, qm_chunk *ret_chunk,
     if (memcmp(block + AT_UUID, vm_uuid, QM_UUID_LEN) != 0)
         return qm__fail(error, QM_ERROR_MISMATCH,
                         "chunk header: it belongs to another VM");
-    c.flags = qm__get32(block + AT_FLAGS);
-    c.image_id = qm__get64(block + AT_IMAGE_ID);
-    c.sequence = qm__get64(block + AT_SEQUENCE);
-    c.raw_length = qm__get32(block + AT_RAW);
-    c.stored_length = qm__get32(block + AT_STORED);
-    c.payload_crc = qm__get32(block + AT_PAYLOAD_CRC);
-    c.total_length = qm__get64(block + AT_TOTAL);
-    memcpy(c.digest, block + AT_DIGEST, QM_DIGEST_LEN);
-    c.end = qm__get64(block + AT_END);
-    codec = qm__get32(block + AT_CODEC);
-    if (codec > QM_CODEC_ZSTD)
+    qm__layout_in(layout, block, &c);
+    if (c.codec > QM_CODEC_ZSTD)
         return corrupt("unknown codec", error);
-    c.codec = (qm_codec) codec;
-    if (!get_cipher(block, &c))
+    if (c.cipher > QM_CIPHER_RING)
         return corrupt("unknown cipher", error);
     if (qm__get32(block + AT_VERSION) != version_for(&c))
         return corrupt("unknown cipher or codec for its version", error);

@@ -22,11 +22,7 @@ enum {
     AT_CRC = QM_DISKS_SIZE - 4
 };
 
-enum { /* within a note */
-       NOTE_AT_TARGET = 0,
-       NOTE_AT_SERIAL = 32,
-       NOTE_AT_SIZE = 96,
-       NOTE_AT_WHERE = 104,
+enum {                    /* within a note */
        NOTE_AT_BAR = 108, /* not 0: a marker up to 0.5.0, not a disk */
        NOTE_SIZE = 128
 };
@@ -42,22 +38,18 @@ qm__disk_where(const char *iqn, int lun)
     return qm__crc32c(qm__crc32c(0, iqn, strlen(iqn)), number, sizeof number);
 }
 
-static void
-note_out(const qm_disk_note *note, uint8_t *p)
-{
-    memcpy(p + NOTE_AT_TARGET, note->target, sizeof note->target);
-    memcpy(p + NOTE_AT_SERIAL, note->serial, sizeof note->serial);
-    qm__put64(p + NOTE_AT_SIZE, note->size);
-    qm__put32(p + NOTE_AT_WHERE, note->where);
-}
+static const qm_stored layout[] = {
+    QM_STORED(0, qm_disk_note, target),
+    QM_STORED(32, qm_disk_note, serial),
+    QM_STORED(96, qm_disk_note, size),
+    QM_STORED(104, qm_disk_note, where),
+    {0},
+};
 
 static bool
 note_in(const uint8_t *p, qm_disk_note *note)
 {
-    memcpy(note->target, p + NOTE_AT_TARGET, sizeof note->target);
-    memcpy(note->serial, p + NOTE_AT_SERIAL, sizeof note->serial);
-    note->size = qm__get64(p + NOTE_AT_SIZE);
-    note->where = qm__get32(p + NOTE_AT_WHERE);
+    qm__layout_in(layout, p, note);
     return qm__get32(p + NOTE_AT_BAR) == 0 &&
            memchr(note->target, '\0', sizeof note->target) != NULL &&
            memchr(note->serial, '\0', sizeof note->serial) != NULL;
@@ -80,8 +72,8 @@ qm__disk_notes_out(const GArray *notes, const uint8_t *uuid, uint8_t *buf)
     qm__put32(buf + AT_COUNT, count);
     memcpy(buf + AT_UUID, uuid, QM_UUID_LEN);
     for (guint i = 0; i < count; i++)
-        note_out(&g_array_index(notes, qm_disk_note, i),
-                 buf + AT_NOTES + (size_t) i * NOTE_SIZE);
+        qm__layout_out(layout, &g_array_index(notes, qm_disk_note, i),
+                       buf + AT_NOTES + (size_t) i * NOTE_SIZE);
     qm__put32(buf + AT_CRC, qm__crc32c(0, buf, AT_CRC));
 }
 

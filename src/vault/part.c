@@ -15,12 +15,16 @@ enum {
     AT_MAGIC = 0,
     AT_VERSION = 8,
     AT_PART = 10,
-    AT_LENGTH = 12,
-    AT_UUID = 16,
-    AT_SEQUENCE = 32,
-    AT_GENERATION = 40,
-    AT_DATA_CRC = 48,
     AT_CRC = QM_PART_HEADER - 4
+};
+
+static const qm_stored layout[] = {
+    QM_STORED(12, qm_part_header, length),
+    QM_STORED(16, qm_part_header, uuid),
+    QM_STORED(32, qm_part_header, sequence),
+    QM_STORED(40, qm_part_header, generation),
+    QM_STORED(48, qm_part_header, crc),
+    {0},
 };
 
 static const struct {
@@ -44,11 +48,7 @@ qm__part_header_out(qm_part part, const qm_part_header *h, uint8_t *buf)
     qm__put64(buf + AT_MAGIC, MAGIC);
     qm__put16(buf + AT_VERSION, PART_VERSION);
     qm__put16(buf + AT_PART, (uint16_t) part);
-    qm__put32(buf + AT_LENGTH, h->length);
-    memcpy(buf + AT_UUID, h->uuid, QM_UUID_LEN);
-    qm__put64(buf + AT_SEQUENCE, h->sequence);
-    qm__put64(buf + AT_GENERATION, h->generation);
-    qm__put32(buf + AT_DATA_CRC, h->crc);
+    qm__layout_out(layout, h, buf);
     qm__put32(buf + AT_CRC, qm__crc32c(0, buf, AT_CRC));
 }
 
@@ -56,19 +56,16 @@ bool
 qm__part_header_in(qm_part part, const uint8_t *buf, const uint8_t *uuid,
                    qm_part_header *ret)
 {
-    qm_part_header h = {.length = qm__get32(buf + AT_LENGTH),
-                        .sequence = qm__get64(buf + AT_SEQUENCE),
-                        .generation = qm__get64(buf + AT_GENERATION),
-                        .crc = qm__get32(buf + AT_DATA_CRC)};
+    qm_part_header h = {0};
 
+    qm__layout_in(layout, buf, &h);
     if (qm__get64(buf + AT_MAGIC) != MAGIC ||
         qm__get32(buf + AT_CRC) != qm__crc32c(0, buf, AT_CRC) ||
         qm__get16(buf + AT_VERSION) != PART_VERSION ||
         qm__get16(buf + AT_PART) != part ||
-        memcmp(buf + AT_UUID, uuid, QM_UUID_LEN) != 0 ||
+        memcmp(h.uuid, uuid, QM_UUID_LEN) != 0 ||
         h.length > parts[part].room - QM_PART_HEADER)
         return false;
-    memcpy(h.uuid, uuid, QM_UUID_LEN);
     *ret = h;
     return true;
 }

@@ -24,31 +24,33 @@ enum {
     AT_VERSION = 8,
     AT_LENGTH = 12,
     AT_UUID = 16,
-    AT_SEQUENCE = 32,
-    AT_GENERATION = 40,
-    AT_IMAGE_ID = 48,
-    AT_IMAGE_LENGTH = 56,
-    AT_STATE = 64,
-    AT_FAILED = 68,
-    AT_TIME = 72,
-    AT_KEY = 80,
-    AT_OWNER = 88,
-    AT_TARGET = 176,
-    AT_CAUSE = 264,
-    AT_FENCED = 392, /* an earlier quickmig wrote zeros here */
-    AT_FLAGS = 400,  /* here, too */
+    AT_FLAGS = 400, /* an earlier quickmig wrote zeros here */
     AT_CRC = QM_RECORD_SIZE - 4
 };
 
 enum { FLAG_SUSPENDED = 1 }; /* others are for versions to come */
 
-/* A node within the record: id, 4 bytes pad, boot, name. */
-enum { NODE_ID = 0, NODE_BOOT = 8, NODE_NAME = 24, NODE_SIZE = 88 };
+static const qm_stored layout[] = {
+    QM_STORED(32, qm_record, sequence),
+    QM_STORED(40, qm_record, generation),
+    QM_STORED(48, qm_record, image_id),
+    QM_STORED(56, qm_record, image_length),
+    QM_STORED(64, qm_record, state),
+    QM_STORED(68, qm_record, failed_restores),
+    QM_STORED(72, qm_record, time_us),
+    QM_STORED(80, qm_record, key),
+    QM_STORED(88, qm_record, owner.id),
+    QM_STORED(96, qm_record, owner.boot),
+    QM_STORED(112, qm_record, owner.name),
+    QM_STORED(176, qm_record, target.id),
+    QM_STORED(184, qm_record, target.boot),
+    QM_STORED(200, qm_record, target.name),
+    QM_STORED(264, qm_record, cause),
+    QM_STORED(392, qm_record, fenced_us), /* an earlier quickmig wrote zeros */
+    {0},
+};
 
-static_assert(NODE_NAME + QM_NAME_MAX == NODE_SIZE);
-static_assert(AT_OWNER + NODE_SIZE == AT_TARGET);
-static_assert(AT_TARGET + NODE_SIZE == AT_CAUSE);
-static_assert(AT_CAUSE + QM_CAUSE_MAX == AT_FENCED);
+static_assert(QM_NAME_MAX == 64 && QM_CAUSE_MAX == 128);
 
 static const char *const state_names[] = {
     [QM_STATE_OFF] = "OFF",
@@ -64,23 +66,6 @@ qm_state_name(qm_state state)
     return (unsigned) state < QM_STATE_COUNT ? state_names[state] : "?";
 }
 
-static void
-node_out(const qm_node *node, uint8_t *p)
-{
-    qm__put32(p + NODE_ID, node->id);
-    memcpy(p + NODE_BOOT, node->boot, QM_UUID_LEN);
-    memcpy(p + NODE_NAME, node->name, strnlen(node->name, QM_NAME_MAX - 1));
-}
-
-static bool
-node_in(const uint8_t *p, qm_node *node)
-{
-    node->id = qm__get32(p + NODE_ID);
-    memcpy(node->boot, p + NODE_BOOT, QM_UUID_LEN);
-    memcpy(node->name, p + NODE_NAME, QM_NAME_MAX);
-    return node->name[QM_NAME_MAX - 1] == '\0';
-}
-
 void
 qm_record_out(const qm_record *record, const uint8_t *vm_uuid, uint8_t *buf)
 {
@@ -89,19 +74,7 @@ qm_record_out(const qm_record *record, const uint8_t *vm_uuid, uint8_t *buf)
     qm__put32(buf + AT_VERSION, FORMAT_VERSION);
     qm__put32(buf + AT_LENGTH, QM_RECORD_SIZE);
     memcpy(buf + AT_UUID, vm_uuid, QM_UUID_LEN);
-    qm__put64(buf + AT_SEQUENCE, record->sequence);
-    qm__put64(buf + AT_GENERATION, record->generation);
-    qm__put64(buf + AT_IMAGE_ID, record->image_id);
-    qm__put64(buf + AT_IMAGE_LENGTH, record->image_length);
-    qm__put32(buf + AT_STATE, record->state);
-    qm__put32(buf + AT_FAILED, record->failed_restores);
-    qm__put64(buf + AT_TIME, (uint64_t) record->time_us);
-    qm__put64(buf + AT_KEY, record->key);
-    node_out(&record->owner, buf + AT_OWNER);
-    node_out(&record->target, buf + AT_TARGET);
-    memcpy(buf + AT_CAUSE, record->cause,
-           strnlen(record->cause, QM_CAUSE_MAX - 1));
-    qm__put64(buf + AT_FENCED, (uint64_t) record->fenced_us);
+    qm__layout_out(layout, record, buf);
     qm__put32(buf + AT_FLAGS, record->suspended ? FLAG_SUSPENDED : 0);
     qm__put32(buf + AT_CRC, qm__crc32c(0, buf, AT_CRC));
 }
@@ -139,26 +112,15 @@ qm_record_in(const uint8_t *buf, const uint8_t *vm_uuid, qm_record *ret_record,
              GError **error)
 {
     qm_record r = {0};
-    uint32_t state;
 
     if (!check_envelope(buf, vm_uuid, error))
         return false;
-    state = qm__get32(buf + AT_STATE);
-    if (state >= QM_STATE_COUNT)
+    qm__layout_in(layout, buf, &r);
+    if (r.state >= QM_STATE_COUNT)
         return corrupt("unknown state", error);
-    r.state = (qm_state) state;
-    r.sequence = qm__get64(buf + AT_SEQUENCE);
-    r.generation = qm__get64(buf + AT_GENERATION);
-    r.image_id = qm__get64(buf + AT_IMAGE_ID);
-    r.image_length = qm__get64(buf + AT_IMAGE_LENGTH);
-    r.failed_restores = qm__get32(buf + AT_FAILED);
-    r.time_us = (int64_t) qm__get64(buf + AT_TIME);
-    r.key = qm__get64(buf + AT_KEY);
-    memcpy(r.cause, buf + AT_CAUSE, QM_CAUSE_MAX);
-    r.fenced_us = (int64_t) qm__get64(buf + AT_FENCED);
     r.suspended = (qm__get32(buf + AT_FLAGS) & FLAG_SUSPENDED) != 0;
-    if (!node_in(buf + AT_OWNER, &r.owner) ||
-        !node_in(buf + AT_TARGET, &r.target) ||
+    if (r.owner.name[QM_NAME_MAX - 1] != '\0' ||
+        r.target.name[QM_NAME_MAX - 1] != '\0' ||
         r.cause[QM_CAUSE_MAX - 1] != '\0')
         return corrupt("a text is not terminated", error);
     if (r.owner.id == 0 &&

@@ -23,9 +23,6 @@ enum {
     SUPER_AT_MAGIC = 0,
     SUPER_AT_VERSION = 8,
     SUPER_AT_LENGTH = 12,
-    SUPER_AT_UUID = 16,
-    SUPER_AT_NAME = 32,
-    SUPER_AT_SIZE = 96,
     SUPER_AT_CRC = QM_SUPERBLOCK_SIZE - 4
 };
 
@@ -33,14 +30,6 @@ enum {
     HIST_AT_MAGIC = 0,
     HIST_AT_FROM = 4,
     HIST_AT_TO = 6,
-    HIST_AT_TIME = 8,
-    HIST_AT_SEQUENCE = 16,
-    HIST_AT_GENERATION = 24,
-    HIST_AT_BYTES = 32,
-    HIST_AT_DURATION = 40,
-    HIST_AT_PAUSE = 48,
-    HIST_AT_NODE_ID = 56,
-    HIST_AT_NODE = 64,
     HIST_AT_CAUSE = 128,
     HIST_AT_REST = 256, /* earlier releases write zeros, and ignore it */
     HIST_AT_CRC = QM_HISTORY_SIZE - 4
@@ -55,11 +44,25 @@ enum {
     XML_AT_CRC = QM_XML_HEADER - 4
 };
 
-static void
-text_out(uint8_t *p, const char *text, size_t room)
-{
-    memcpy(p, text, strnlen(text, room - 1));
-}
+static const qm_stored superblock_layout[] = {
+    QM_STORED(16, qm_vault_info, uuid),
+    QM_STORED(32, qm_vault_info, name),
+    QM_STORED(96, qm_vault_info, size),
+    {0},
+};
+
+static const qm_stored history_layout[] = {
+    QM_STORED(8, qm_history, time_us),
+    QM_STORED(16, qm_history, sequence),
+    QM_STORED(24, qm_history, generation),
+    QM_STORED(32, qm_history, bytes),
+    QM_STORED(40, qm_history, duration_us),
+    QM_STORED(48, qm_history, pause_us),
+    QM_STORED(56, qm_history, node_id),
+    QM_STORED(64, qm_history, node),
+    QM_STORED(HIST_AT_CAUSE, qm_history, cause),
+    {0},
+};
 
 void
 qm__superblock_out(const qm_vault_info *info, uint8_t *buf)
@@ -68,9 +71,7 @@ qm__superblock_out(const qm_vault_info *info, uint8_t *buf)
     qm__put64(buf + SUPER_AT_MAGIC, SUPER_MAGIC);
     qm__put32(buf + SUPER_AT_VERSION, FORMAT_VERSION);
     qm__put32(buf + SUPER_AT_LENGTH, QM_SUPERBLOCK_SIZE);
-    memcpy(buf + SUPER_AT_UUID, info->uuid, QM_UUID_LEN);
-    text_out(buf + SUPER_AT_NAME, info->name, QM_NAME_MAX);
-    qm__put64(buf + SUPER_AT_SIZE, info->size);
+    qm__layout_out(superblock_layout, info, buf);
     qm__put32(buf + SUPER_AT_CRC, qm__crc32c(0, buf, SUPER_AT_CRC));
 }
 
@@ -93,9 +94,7 @@ qm__superblock_in(const uint8_t *buf, qm_vault_info *ret_info, GError **error)
             "vault format version %u, this program knows %u; update "
             "quickmig on this node",
             info.format, FORMAT_VERSION);
-    memcpy(info.uuid, buf + SUPER_AT_UUID, QM_UUID_LEN);
-    memcpy(info.name, buf + SUPER_AT_NAME, QM_NAME_MAX);
-    info.size = qm__get64(buf + SUPER_AT_SIZE);
+    qm__layout_in(superblock_layout, buf, &info);
     if (qm__get32(buf + SUPER_AT_LENGTH) != QM_SUPERBLOCK_SIZE ||
         info.name[QM_NAME_MAX - 1] != '\0')
         return qm__fail(error, QM_ERROR_CORRUPT,
@@ -111,40 +110,21 @@ qm__history_out(const qm_history *entry, uint8_t *buf)
     qm__put32(buf + HIST_AT_MAGIC, HISTORY_MAGIC);
     qm__put16(buf + HIST_AT_FROM, (uint16_t) entry->from);
     qm__put16(buf + HIST_AT_TO, (uint16_t) entry->to);
-    qm__put64(buf + HIST_AT_TIME, (uint64_t) entry->time_us);
-    qm__put64(buf + HIST_AT_SEQUENCE, entry->sequence);
-    qm__put64(buf + HIST_AT_GENERATION, entry->generation);
-    qm__put64(buf + HIST_AT_BYTES, entry->bytes);
-    qm__put64(buf + HIST_AT_DURATION, entry->duration_us);
-    qm__put64(buf + HIST_AT_PAUSE, entry->pause_us);
-    qm__put32(buf + HIST_AT_NODE_ID, entry->node_id);
-    text_out(buf + HIST_AT_NODE, entry->node, QM_NAME_MAX);
-    text_out(buf + HIST_AT_CAUSE, entry->cause, QM_CAUSE_MAX);
+    qm__layout_out(history_layout, entry, buf);
     qm__put32(buf + HIST_AT_CRC, qm__crc32c(0, buf, HIST_AT_CRC));
 }
 
 bool
 qm__history_in(const uint8_t *buf, qm_history *ret_entry)
 {
-    qm_history e = {0};
-    uint16_t from = qm__get16(buf + HIST_AT_FROM);
-    uint16_t to = qm__get16(buf + HIST_AT_TO);
+    qm_history e = {.from = qm__get16(buf + HIST_AT_FROM),
+                    .to = qm__get16(buf + HIST_AT_TO)};
 
     if (qm__get32(buf + HIST_AT_MAGIC) != HISTORY_MAGIC ||
         qm__get32(buf + HIST_AT_CRC) != qm__crc32c(0, buf, HIST_AT_CRC) ||
-        from >= QM_STATE_COUNT || to >= QM_STATE_COUNT)
+        e.from >= QM_STATE_COUNT || e.to >= QM_STATE_COUNT)
         return false;
-    e.from = (qm_state) from;
-    e.to = (qm_state) to;
-    e.time_us = (int64_t) qm__get64(buf + HIST_AT_TIME);
-    e.sequence = qm__get64(buf + HIST_AT_SEQUENCE);
-    e.generation = qm__get64(buf + HIST_AT_GENERATION);
-    e.bytes = qm__get64(buf + HIST_AT_BYTES);
-    e.duration_us = qm__get64(buf + HIST_AT_DURATION);
-    e.pause_us = qm__get64(buf + HIST_AT_PAUSE);
-    e.node_id = qm__get32(buf + HIST_AT_NODE_ID);
-    memcpy(e.node, buf + HIST_AT_NODE, QM_NAME_MAX);
-    memcpy(e.cause, buf + HIST_AT_CAUSE, QM_CAUSE_MAX);
+    qm__layout_in(history_layout, buf, &e);
     e.node[QM_NAME_MAX - 1] = e.cause[QM_CAUSE_MAX - 1] = '\0';
     *ret_entry = e;
     return true;
@@ -161,7 +141,7 @@ qm__history_add_rest(uint8_t *buf, const char *whole)
         return;
     valid = qm__one_line(g_strdup(whole + stored));
     rest = qm__reason_fit(valid, size - 1);
-    text_out(buf + HIST_AT_REST, rest, size);
+    memcpy(buf + HIST_AT_REST, rest, strnlen(rest, size - 1));
     qm__put32(buf + HIST_AT_CRC, qm__crc32c(0, buf, HIST_AT_CRC));
 }
 
