@@ -12,11 +12,10 @@
 #include <quickmig/names.h>
 #include "fail.h"
 #include "boot.h"
+#include "proc.h"
 
-#define BOOT_ID     "/proc/sys/kernel/random/boot_id"
-#define PID1_STAT   "/proc/1/stat"
-#define FIELD_STATE 3  /* first field behind the command's name */
-#define FIELD_START 22 /* starttime; see proc_pid_stat(5) */
+#define BOOT_ID   "/proc/sys/kernel/random/boot_id"
+#define PID1_STAT "/proc/1/stat"
 
 static bool
 read_proc(const char *path, char **ret_text, GError **error)
@@ -27,25 +26,6 @@ read_proc(const char *path, char **ret_text, GError **error)
         return true;
     return qm__fail(error, QM_ERROR_IO, "cannot read the boot ID: %s",
                     cause->message);
-}
-
-/* The command's name may contain anything: count behind its last ')'. */
-static const char *
-find_start(const char *stat, size_t *ret_length)
-{
-    const char *p = strrchr(stat, ')');
-
-    if (p == NULL || p[1] != ' ')
-        return NULL;
-    p += 2;
-    for (int i = FIELD_STATE; i < FIELD_START; i++) {
-        p = strchr(p, ' ');
-        if (p == NULL)
-            return NULL;
-        p++;
-    }
-    *ret_length = strspn(p, "0123456789");
-    return *ret_length > 0 ? p : NULL;
 }
 
 bool
@@ -61,8 +41,9 @@ qm__boot_identity(uint8_t *ret_boot, GError **error)
     if (!read_proc(BOOT_ID, &id, error) || !read_proc(PID1_STAT, &stat, error))
         return false;
     g_strchomp(id);
-    start = find_start(stat, &length);
-    if (*id == '\0' || start == NULL)
+    start = qm__stat_find(stat, QM_STAT_STARTED);
+    length = strspn(start, G_CSET_DIGITS);
+    if (*id == '\0' || length == 0)
         return qm__fail(
             error, QM_ERROR_IO,
             "cannot determine when this node booted: %s has no start time",

@@ -51,6 +51,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/plain.c \
 	src/base/plain.h \
 	src/base/poll-interval.h \
+	src/base/proc.c \
+	src/base/proc.h \
 	src/base/reason.c \
 	src/base/reason.h \
 	src/base/refuse.c \

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "pace.h"
+#include "proc.h"
 #include <string.h>
 #include <glib.h>
 #include "timeouts.h"
@@ -26,19 +27,13 @@ qm__pace_is_ahead(qm_pace *pace, uint64_t total, int64_t now)
 uint64_t
 qm__bytes_written_by(pid_t pid)
 {
-    g_autofree char *io_path = g_strdup_printf("/proc/%d/io", pid);
-    g_autofree char *list_path =
-        g_strdup_printf("/proc/%d/task/%d/children", pid, pid);
-    g_autofree char *io = NULL, *list = NULL;
-    uint64_t bytes;
-    char *at;
+    g_autofree char *io = g_strdup_printf("/proc/%d/io", pid);
+    g_autofree char *list =
+        qm__read_text("/proc/%d/task/%d/children", pid, pid);
+    uint64_t bytes = qm__read_labelled(io, "wchar:");
 
-    if (!g_file_get_contents(io_path, &io, NULL, NULL) ||
-        (at = strstr(io, "wchar:")) == NULL)
-        return 0;
-    bytes = g_ascii_strtoull(at + strlen("wchar:"), NULL, 10);
-    if (g_file_get_contents(list_path, &list, NULL, NULL))
-        for (at = list; (pid = (pid_t) g_ascii_strtoll(at, &at, 10)) > 0;)
-            bytes += qm__bytes_written_by(pid);
+    for (char *at = list;
+         at != NULL && (pid = (pid_t) g_ascii_strtoll(at, &at, 10)) > 0;)
+        bytes += qm__bytes_written_by(pid);
     return bytes;
 }

@@ -6,24 +6,18 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <glib.h>
+#include "proc.h"
 #include "title.h"
-
-#define STAT_ARG_START 48 /* field of /proc/PID/stat, counted from 1 */
 
 size_t
 qm__title_size(void)
 {
-    g_autofree char *stat = NULL;
-    char *p = g_file_get_contents("/proc/self/stat", &stat, NULL, NULL)
-                  ? strrchr(stat, ')')
-                  : NULL;
-    uintptr_t start = (uintptr_t) program_invocation_name;
+    uint64_t start = (uintptr_t) program_invocation_name;
+    uint64_t end = qm__proc_stat("self", QM_STAT_ARG_END);
 
-    for (int field = 2; p != NULL && field < STAT_ARG_START; field++)
-        p = strchr(p + 1, ' ');
-    if (p == NULL || g_ascii_strtoull(p, &p, 10) != start)
-        return 0;
-    return (size_t) (g_ascii_strtoull(p, NULL, 10) - start);
+    return end > start && qm__proc_stat("self", QM_STAT_ARG_START) == start
+               ? (size_t) (end - start)
+               : 0;
 }
 
 void

@@ -5,32 +5,24 @@
 #include <string.h>
 #include <glib.h>
 #include "each.h"
+#include "proc.h"
 #include "topology.h"
 
 #define CPUS  "/sys/devices/system/cpu/online"
 #define NODES "/sys/devices/system/node/online"
 #define PAGES "/sys/kernel/mm/hugepages"
 
-static char *
-read_line(const char *path)
-{
-    char *text;
-
-    return g_file_get_contents(path, &text, NULL, NULL) ? g_strstrip(text)
-                                                        : NULL;
-}
-
 char *
 qm__host_cpus(void)
 {
-    return read_line(CPUS);
+    return qm__read_text(CPUS);
 }
 
 /* A kernel without NUMA has one node, as libvirt sees it. */
 char *
 qm__host_nodes(void)
 {
-    char *text = read_line(NODES);
+    char *text = qm__read_text(NODES);
 
     return text != NULL ? text : g_strdup("0");
 }
@@ -38,8 +30,7 @@ qm__host_nodes(void)
 static uint64_t
 number(const char *dir, const char *name)
 {
-    g_autofree char *path = g_build_filename(PAGES, dir, name, NULL);
-    g_autofree char *text = read_line(path);
+    g_autofree char *text = qm__read_text(PAGES "/%s/%s", dir, name);
 
     return text != NULL ? g_ascii_strtoull(text, NULL, 10) : 0;
 }
@@ -73,18 +64,13 @@ qm__host_pages(qm_pages *ret)
 uint64_t
 qm__host_page_size(void)
 {
-    g_autofree char *text = read_line("/proc/meminfo");
-    const char *at = text != NULL ? strstr(text, "Hugepagesize:") : NULL;
-
-    return at != NULL ? g_ascii_strtoull(at + strlen("Hugepagesize:"), NULL, 10)
-                      : 0;
+    return qm__read_labelled("/proc/meminfo", "Hugepagesize:");
 }
 
 static bool
 usb_has(const char *device, const char *file, guint base, unsigned value)
 {
-    g_autofree char *path = g_build_filename(device, file, NULL);
-    g_autofree char *text = read_line(path);
+    g_autofree char *text = qm__read_text("%s/%s", device, file);
 
     return text != NULL && g_ascii_strtoull(text, NULL, base) == value;
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/fail.h"
+#include "base/proc.h"
 #include "base/xml-query.h"
 #include "domain/objects.h"
 #include "admit.h"
@@ -22,11 +23,10 @@ static bool
 note_says(const char *dir, const char *file, const char *pid,
           const uint8_t *uuid)
 {
-    g_autofree char *path = g_build_filename(dir, file, NULL);
-    g_autofree char *text = NULL;
+    g_autofree char *text = qm__read_text("%s/%s", dir, file);
 
-    return g_file_get_contents(path, &text, NULL, NULL) &&
-           strstr(text, pid) != NULL && qm__status_is_of(text, pid, uuid);
+    return text != NULL && strstr(text, pid) != NULL &&
+           qm__status_is_of(text, pid, uuid);
 }
 
 /* A libvirt that has changed the format must not keep every guest off its
@@ -34,13 +34,10 @@ note_says(const char *dir, const char *file, const char *pid,
 static bool
 is_unknown_format(const char *dir, const char *file)
 {
-    g_autofree char *path = g_build_filename(dir, file, NULL);
-    g_autofree char *text = NULL, *uuid = NULL;
+    g_autofree char *text = qm__read_text("%s/%s", dir, file);
+    g_autofree char *uuid = qm__xml_query(text, "/*[@pid]/domain/uuid");
 
-    if (!g_file_get_contents(path, &text, NULL, NULL))
-        return false;
-    uuid = qm__xml_query(text, "/*[@pid]/domain/uuid");
-    return uuid == NULL;
+    return text != NULL && uuid == NULL;
 }
 
 bool

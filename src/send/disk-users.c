@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "base/proc.h"
 #include "domain/objects.h"
 #include "disk-users.h"
 #include "source-file.h"
@@ -132,13 +133,12 @@ static void
 add_loop_devices(send_users *u)
 {
     QM_EACH_FILE (name, "/sys/block") {
-        g_autofree char *attribute =
-            g_strdup_printf("/sys/block/%s/loop/backing_file", name);
+        g_autofree char *path =
+            qm__read_text("/sys/block/%s/loop/backing_file", name);
         g_autofree char *device = g_strconcat("/dev/", name, NULL);
-        g_autofree char *path = NULL;
 
-        if (g_file_get_contents(attribute, &path, NULL, NULL))
-            add_file(u, g_strchomp(path), device);
+        if (path != NULL)
+            add_file(u, path, device);
     }
 }
 

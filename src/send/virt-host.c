@@ -8,24 +8,12 @@
 #include <libvirt/virterror.h>
 #include "base/each.h"
 #include "base/fail.h"
+#include "base/proc.h"
 #include "virt/virt-open.h"
 #include "operations.h"
 #include "virt-host.h"
 
 #define LUKS_ATTEMPTS 30
-
-static bool
-is_child(const char *pid)
-{
-    g_autofree char *file = g_build_filename("/proc", pid, "stat", NULL);
-    g_autofree char *text = NULL;
-    const char *parent = NULL;
-
-    if (g_file_get_contents(file, &text, NULL, NULL))
-        parent = strrchr(text, ')'); /* "7 (its name) S 1 …" */
-    return parent != NULL && strlen(parent) > strlen(") S ") &&
-           strtol(parent + strlen(") S "), NULL, 10) == getpid();
-}
 
 /* libvirt starts one for each connection by SSH.  Where it waits for a host
  * that does not answer, nobody else ends it for minutes. */
@@ -33,7 +21,8 @@ void
 qm__send_end_children(void)
 {
     QM_EACH_FILE (name, "/proc")
-        if (g_ascii_isdigit(name[0]) && is_child(name))
+        if (g_ascii_isdigit(name[0]) &&
+            qm__proc_stat(name, QM_STAT_PARENT) == (uint64_t) getpid())
             (void) kill((pid_t) strtol(name, NULL, 10), SIGTERM);
 }
 

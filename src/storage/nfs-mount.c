@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 #include "base/each.h"
 #include "base/mounts.h"
+#include "base/proc.h"
 #include "nfs-mount.h"
 
 #define NFS_PORT      2049
@@ -106,12 +107,10 @@ qm__nfs_mounts_parse(const char *mounts, const char *stats)
 static char *
 read_kernel(const char *path)
 {
-    g_autofree char *text = NULL;
+    g_autofree char *text = qm__read_text("%s", path);
 
-    if (!g_file_get_contents(path, &text, NULL, NULL) ||
-        strcmp(g_strchomp(text), "(null)") == 0)
-        return g_strdup("");
-    return g_steal_pointer(&text);
+    return text == NULL || strcmp(text, "(null)") == 0 ? g_strdup("")
+                                                       : g_steal_pointer(&text);
 }
 
 GPtrArray *

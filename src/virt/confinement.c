@@ -9,6 +9,7 @@
 #include "config.h"
 #include "confinement.h"
 #include "base/fail.h"
+#include "base/proc.h"
 #include "base/runtime.h"
 #include "base/share.h"
 #include "base/uuid-text.h"
@@ -17,13 +18,10 @@
 char *
 qm__qemu_directory(const char *name)
 {
-    g_autofree char *path =
-        g_strdup_printf(QM_LIBVIRT_STATUS_DIR "/%s.xml", name);
-    g_autofree char *status = NULL;
+    g_autofree char *status =
+        qm__read_text(QM_LIBVIRT_STATUS_DIR "/%s.xml", name);
 
-    return g_file_get_contents(path, &status, NULL, NULL)
-               ? qm__xml_query(status, "/domstatus/libDir/@path")
-               : NULL;
+    return qm__xml_query(status, "/domstatus/libDir/@path");
 }
 
 bool

@@ -15,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "base/each.h"
+#include "base/proc.h"
 #include "base/share.h"
 #include "qemu-locks.h"
 #include "vm-internal.h"
@@ -114,11 +115,10 @@ run_relock(const qm_io_call *call, void *data)
 static void
 read_fdinfo(image *f, pid_t pid, const char *fd)
 {
-    g_autofree char *path = g_strdup_printf("/proc/%d/fdinfo/%s", pid, fd);
-    g_autofree char *text = NULL;
+    g_autofree char *text = qm__read_text("/proc/%d/fdinfo/%s", pid, fd);
     g_auto(GStrv) lines = NULL;
 
-    if (!g_file_get_contents(path, &text, NULL, NULL))
+    if (text == NULL)
         return; /* closed meanwhile */
     lines = g_strsplit(text, "\n", 0);
     for (char **line = lines; *line != NULL; line++) {

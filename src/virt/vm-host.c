@@ -11,6 +11,7 @@
 #include <libvirt/virterror.h>
 #include <uuid/uuid.h>
 #include "base/fail.h"
+#include "base/proc.h"
 #include "vm-host.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
@@ -219,16 +220,8 @@ run_free_memory(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
 static bool
 available_memory(uint64_t *ret_bytes)
 {
-    g_autofree char *text = NULL;
-    const char *p;
-    uint64_t kib;
+    uint64_t kib = qm__read_labelled("/proc/meminfo", "\nMemAvailable:");
 
-    if (!g_file_get_contents("/proc/meminfo", &text, NULL, NULL))
-        return false;
-    p = strstr(text, "\nMemAvailable:");
-    if (p == NULL)
-        return false;
-    kib = g_ascii_strtoull(p + strlen("\nMemAvailable:"), NULL, 10);
     if (kib == 0 || kib > UINT64_MAX / 1024)
         return false;
     *ret_bytes = kib * 1024;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <libvirt/virterror.h>
 #include "base/fail.h"
+#include "base/proc.h"
 #include "agent-reply.h"
 #include "base/timeouts.h"
 #include "vm-internal.h"
@@ -120,17 +121,15 @@ sum_guest_mappings(FILE *smaps)
 uint64_t
 qm__vm_touched_memory(qm_vm *vm)
 {
-    g_autofree char *path = NULL, *text = NULL;
+    g_autofree char *text = NULL;
     uint64_t bytes;
     FILE *smaps;
     pid_t pid;
 
     if (!qm__vm_is_near(vm) || !qm__vm_process(vm->uuid_text, &pid, NULL))
         return UINT64_MAX;
-    path = g_strdup_printf("/proc/%d/smaps", (int) pid);
-    smaps = g_file_get_contents(path, &text, NULL, NULL)
-                ? fmemopen(text, strlen(text), "r")
-                : NULL;
+    text = qm__read_text("/proc/%d/smaps", (int) pid);
+    smaps = text != NULL ? fmemopen(text, strlen(text), "r") : NULL;
     if (smaps == NULL)
         return UINT64_MAX;
     bytes = sum_guest_mappings(smaps);

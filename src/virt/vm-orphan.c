@@ -26,6 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "base/each.h"
+#include "base/proc.h"
 #include "base/uuid-text.h"
 #include "domain/scratch/scratch.h"
 #include "vm-internal.h"
@@ -36,9 +37,6 @@
 #define CMDLINE_MAX (1024 * 1024)
 #define GONE_IN     (5 * QM_S)
 #define PF_EXITING  4
-
-/* Fields of /proc/PID/stat, counted from 1. */
-enum { STAT_FLAGS = 9, STAT_STARTED = 22 };
 
 int64_t
 qm__boottime(void)
@@ -51,17 +49,18 @@ qm__boottime(void)
 
 /* Reads /proc/@pid/@name, NUL-terminated. */
 static char *
-read_proc(const char *pid, const char *name, size_t max, size_t *ret_length)
+read_proc(const char *pid, const char *name, size_t *ret_length)
 {
     g_autofree char *path = g_build_filename("/proc", pid, name, NULL);
-    g_autofree char *text = g_malloc(max + 1);
+    g_autofree char *text = g_malloc(CMDLINE_MAX + 1);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     size_t have = 0;
     ssize_t n = 0;
 
     if (fd < 0)
         return NULL;
-    while (have < max && (n = read(fd, text + have, max - have)) > 0)
+    while (have < CMDLINE_MAX &&
+           (n = read(fd, text + have, CMDLINE_MAX - have)) > 0)
         have += (size_t) n;
     (void) close(fd);
     if (n < 0 || have == 0)
@@ -76,7 +75,7 @@ read_proc(const char *pid, const char *name, size_t max, size_t *ret_length)
 static char *
 read_cmdline(const char *pid, size_t *ret_length)
 {
-    char *text = read_proc(pid, "cmdline", CMDLINE_MAX, ret_length);
+    char *text = read_proc(pid, "cmdline", ret_length);
     g_autofree char *path = NULL;
 
     if (text != NULL)
@@ -86,7 +85,7 @@ read_cmdline(const char *pid, size_t *ret_length)
         g_autofree char *file = g_build_filename("task", name, "cmdline", NULL);
 
         if (text == NULL && strcmp(name, pid) != 0)
-            text = read_proc(pid, file, CMDLINE_MAX, ret_length);
+            text = read_proc(pid, file, ret_length);
     }
     return text;
 }
@@ -108,27 +107,15 @@ read_uuid(const char *pid, uint8_t *ret_uuid)
     return false;
 }
 
-/* 0: not known. */
-static uint64_t
-read_stat(const char *pid, int wanted)
-{
-    size_t length;
-    g_autofree char *stat = read_proc(pid, "stat", 4096, &length);
-    const char *p = stat != NULL ? strrchr(stat, ')') : NULL;
-
-    for (int field = 2; p != NULL && field < wanted; field++)
-        p = strchr(p + 1, ' ');
-    return p != NULL ? g_ascii_strtoull(p + 1, NULL, 10) : 0;
-}
-
 /* When the process was started, µs of CLOCK_BOOTTIME; 0: not known. */
 static int64_t
 started(const char *pid)
 {
     long hertz = sysconf(_SC_CLK_TCK);
 
-    return hertz > 0 ? (int64_t) read_stat(pid, STAT_STARTED) * (QM_S / hertz)
-                     : 0;
+    return hertz > 0
+               ? (int64_t) qm__proc_stat(pid, QM_STAT_STARTED) * (QM_S / hertz)
+               : 0;
 }
 
 /* A QEMU of this VM, and (@loader) one that was started to load a saved
@@ -259,7 +246,7 @@ qm__vm_is_exiting(const uint8_t *uuid)
 {
     g_autofree char *pid = qm__note_read(uuid, "qemu");
 
-    return pid != NULL && (read_stat(pid, STAT_FLAGS) & PF_EXITING) != 0;
+    return pid != NULL && (qm__proc_stat(pid, QM_STAT_FLAGS) & PF_EXITING) != 0;
 }
 
 /* The mode of a link in /proc/PID/fd is that of the descriptor. */

@@ -10,6 +10,7 @@
 #include <sys/sysmacros.h>
 #include "base/each.h"
 #include "base/fail.h"
+#include "base/proc.h"
 #include "attached.h"
 #include "base/share.h"
 #include "base/strv.h"
@@ -33,13 +34,9 @@ qm__attached_free(qm_attached *a)
 static char *
 read_text(const char *sys, const char *device, const char *file)
 {
-    g_autofree char *path = g_build_filename(sys, device, file, NULL);
-    g_autofree char *text = NULL;
+    g_autofree char *text = qm__read_text("%s/%s/%s", sys, device, file);
 
-    if (!g_file_get_contents(path, &text, NULL, NULL) ||
-        g_strstrip(text)[0] == '\0')
-        return NULL;
-    return g_steal_pointer(&text);
+    return text != NULL && *text != '\0' ? g_steal_pointer(&text) : NULL;
 }
 
 static bool

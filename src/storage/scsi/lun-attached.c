@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/fail.h"
+#include "base/proc.h"
 #include "attached.h"
 #include "lun-internal.h"
 
@@ -22,14 +23,12 @@
 static uint32_t
 transfer_max(const char *disk)
 {
-    g_autofree char *path =
-        g_strdup_printf("/sys/class/block/%s/queue/max_hw_sectors_kb", disk);
-    g_autofree char *text = NULL;
+    g_autofree char *text =
+        qm__read_text("/sys/class/block/%s/queue/max_hw_sectors_kb", disk);
     guint64 kib;
 
-    if (!g_file_get_contents(path, &text, NULL, NULL) ||
-        !g_ascii_string_to_unsigned(g_strstrip(text), 10, 4, UINT32_MAX, &kib,
-                                    NULL))
+    if (text == NULL ||
+        !g_ascii_string_to_unsigned(text, 10, 4, UINT32_MAX, &kib, NULL))
         return PIECE_MAX;
     return (uint32_t) MIN(kib * 1024, PIECE_MAX);
 }
