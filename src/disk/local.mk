@@ -21,6 +21,8 @@ src_libqmcore_la_SOURCES += \
 	src/disk/iscsi/lun-server.h \
 	src/disk/nbd-proto.c \
 	src/disk/nbd-proto.h \
+	src/disk/nbd-server.c \
+	src/disk/nbd-server.h \
 	src/disk/network.c \
 	src/disk/rbd/rbd-clients.c \
 	src/disk/rbd/rbd-tool.c \

@@ -550,6 +550,10 @@ check_PROGRAMS += tests/unit/vm_crash_test
 TESTS += tests/unit/vm_crash_test
 tests_unit_vm_crash_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/disk_stand_in_test
+TESTS += tests/unit/disk_stand_in_test
+tests_unit_disk_stand_in_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/disk_label_test
 TESTS += tests/unit/disk_label_test
 tests_unit_disk_label_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

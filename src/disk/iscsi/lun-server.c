@@ -3,22 +3,19 @@
 /*
  * RHEL's qemu-img has no iSCSI driver, so it reaches a LUN through our own
  * initiator.  A gate is of no use for that: it serves only the VM's owner.
- * There is one client at a time, and one request.
  *
  * Invariant: the session never registers, so a reservation keeps its writes
  * out.  A write is durable before it is answered, so a new session needs to
  * repeat only the current request.
  */
 #include "config.h"
-#include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include "base/bounded.h"
 #include "base/fail.h"
 #include "base/fd.h"
 #include "base/secret.h"
 #include "base/timeouts.h"
-#include "disk/nbd-proto.h"
+#include "disk/nbd-server.h"
 #include "lun-server.h"
 
 #define COMMAND_TIME (60 * QM_S)
@@ -28,26 +25,12 @@
 #define ZERO_PIECE   (UINT32_C(64) << 20) /* bytes within COMMAND_TIME */
 
 struct qm_lun_server {
+    qm_nbd_server nbd;
     qm_url *url;
     char *secret, *name;
     qm_lun *lun; /* NULL: its session was lost */
     qm_lun_info first;
-    nbd_export export;
-    int listener, client;
-    int stop; /* an eventfd */
-    GThread *thread;
-    GError *_Atomic error;
 };
-
-/* False: the server is to stop. */
-static bool
-await(const qm_lun_server *s, int fd, short events, int timeout_ms)
-{
-    struct pollfd p[2] = {{.fd = s->stop, .events = POLLIN},
-                          {.fd = fd, .events = events}};
-
-    return TEMP_FAILURE_RETRY(poll(p, 2, timeout_ms)) >= 0 && p[0].revents == 0;
-}
 
 /* --- the LUN ------------------------------------------------------------- */
 
@@ -101,9 +84,10 @@ attempt(qm_lun *lun, const nbd_command_header *r, void *data, GError **error)
 
 /* A target may restart during a copy of hours, or drop an idle session. */
 static bool
-carry_out(qm_lun_server *s, const nbd_command_header *r, void *data,
+carry_out(qm_nbd_server *nbd, const nbd_command_header *r, void *data,
           GError **error)
 {
+    qm_lun_server *s = (qm_lun_server *) nbd;
     int64_t until = qm__deadline_in(OUTAGE_TIME);
 
     for (int pause_ms = 0;; pause_ms = AGAIN_MS) {
@@ -115,125 +99,20 @@ carry_out(qm_lun_server *s, const nbd_command_header *r, void *data,
         if (s->lun != NULL && qm__lun_lost(s->lun))
             g_clear_pointer(&s->lun, qm__lun_drop);
         if (s->lun != NULL || why->code == QM_ERROR_MISMATCH ||
-            qm__passed(until) || !await(s, -1, 0, pause_ms))
+            qm__passed(until) || !qm__nbd_server_pause(nbd, pause_ms))
             return qm__propagate(error, &why);
     }
 }
 
-/* --- the client ---------------------------------------------------------- */
-
-/* @events: POLLIN receives, POLLOUT sends. */
-static bool
-exchange(const qm_lun_server *s, short events, void *buf, size_t length)
+static void
+log_out(qm_nbd_server *nbd)
 {
-    for (size_t done = 0; done < length;) {
-        uint8_t *at = (uint8_t *) buf + done;
-        ssize_t n = events == POLLIN
-                        ? recv(s->client, at, length - done, 0)
-                        : send(s->client, at, length - done, MSG_NOSIGNAL);
-
-        if (n > 0)
-            done += (size_t) n;
-        else if (n == 0 || errno != EAGAIN || !await(s, s->client, events, -1))
-            return false;
-    }
-    return true;
-}
-
-static bool
-negotiate(const qm_lun_server *s)
-{
-    uint8_t buf[NBD_OPTION_MAX];
-    nbd_option o = {0};
-    bool no_zeroes;
-
-    nbd_greeting_out(buf);
-    if (!exchange(s, POLLOUT, buf, NBD_GREETING_SIZE) ||
-        !exchange(s, POLLIN, buf, NBD_CLIENT_FLAGS) ||
-        !nbd_client_flags_in(buf, &no_zeroes))
-        return false;
-    while (o.code != NBD_OPT_GO)
-        if (!exchange(s, POLLIN, buf, NBD_OPTION_SIZE) ||
-            !nbd_option_in(buf, &o) || o.length > sizeof buf ||
-            !exchange(s, POLLIN, buf, o.length) ||
-            !exchange(
-                s, POLLOUT, buf,
-                o.code == NBD_OPT_GO
-                    ? nbd_info_reply_out(buf, o.code, &s->export)
-                    : nbd_option_reply_out(buf, o.code, NBD_REP_ERR_UNSUP, 0)))
-            return false;
-    return true;
-}
-
-static uint32_t
-execute(qm_lun_server *s, const nbd_command_header *r, void *data)
-{
-    uint32_t wrong = nbd_request_check(r, &s->export);
-    g_autoptr(GError) why = NULL;
-
-    if (wrong != NBD_OK || r->command == NBD_CMD_FLUSH)
-        return wrong;
-    /* The client has more in flight, and each could take OUTAGE_TIME. */
-    if (s->error == NULL && !carry_out(s, r, data, &why))
-        s->error = g_steal_pointer(&why);
-    return s->error == NULL ? NBD_OK : NBD_EIO;
-}
-
-static bool
-serve_request(qm_lun_server *s)
-{
-    uint8_t head[NBD_REQUEST_SIZE];
-    g_autofree void *data = NULL;
-    nbd_command_header r;
-    uint32_t result, length;
-
-    if (!exchange(s, POLLIN, head, sizeof head) || !nbd_request_in(head, &r) ||
-        r.command == NBD_CMD_DISC)
-        return false;
-    length = nbd_has_payload(r.command) ? r.length : 0;
-    if (length > NBD_MAX_PAYLOAD)
-        return false;
-    data = g_malloc(length);
-    if (r.command == NBD_CMD_WRITE && !exchange(s, POLLIN, data, length))
-        return false;
-    result = execute(s, &r, data);
-    nbd_reply_out(head, result, r.cookie);
-    return exchange(s, POLLOUT, head, NBD_REPLY_SIZE) &&
-           (r.command != NBD_CMD_READ || result != NBD_OK ||
-            exchange(s, POLLOUT, data, length));
-}
-
-/* An abstract socket leaves nothing behind, but has no permissions. */
-static bool
-is_own_user(int fd)
-{
-    struct ucred peer;
-    socklen_t size = sizeof peer;
-
-    return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
-           peer.uid == geteuid();
-}
-
-static gpointer
-serve(gpointer data)
-{
-    qm_lun_server *s = data;
-
-    while (await(s, s->listener, POLLIN, -1)) {
-        g_auto(qm_fd) client =
-            accept4(s->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-
-        s->client = client;
-        if (client >= 0 && is_own_user(client) && negotiate(s))
-            while (await(s, -1, 0, 0) && serve_request(s))
-                continue;
-        g_clear_pointer(&s->lun, qm__lun_close);
-    }
-    return NULL;
+    g_clear_pointer(&((qm_lun_server *) nbd)->lun, qm__lun_close);
 }
 
 /* --- the server ---------------------------------------------------------- */
 
+/* An abstract socket leaves nothing behind. */
 static bool
 start_listening(qm_lun_server *s, GError **error)
 {
@@ -244,13 +123,12 @@ start_listening(qm_lun_server *s, GError **error)
     s->name = g_strconcat("quickmig-", random, NULL);
     size +=
         g_strlcpy(address.sun_path + 1, s->name, sizeof address.sun_path - 1);
-    s->stop = qm__event_new();
-    s->listener =
+    s->nbd.listener =
         socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    return (s->stop >= 0 && s->listener >= 0 &&
-            bind(s->listener, (struct sockaddr *) &address, (socklen_t) size) ==
-                0 &&
-            listen(s->listener, SOMAXCONN) == 0) ||
+    return (s->nbd.listener >= 0 &&
+            bind(s->nbd.listener, (struct sockaddr *) &address,
+                 (socklen_t) size) == 0 &&
+            listen(s->nbd.listener, SOMAXCONN) == 0) ||
            qm__fail(error, QM_ERROR_IO, "cannot serve %s: %s", s->url->text,
                     g_strerror(errno));
 }
@@ -261,7 +139,10 @@ qm__lun_server_start(const qm_url *url, const char *secret, int64_t deadline,
 {
     g_autoptr(qm_lun_server) s = g_new0(qm_lun_server, 1);
 
-    s->listener = s->stop = -1;
+    s->nbd = (qm_nbd_server){.listener = -1,
+                             .own_user_only = true,
+                             .execute = carry_out,
+                             .client_left = log_out};
     s->secret = g_strdup(secret);
     if (!qm_url_parse(url->text, &s->url, error))
         return false;
@@ -270,13 +151,12 @@ qm__lun_server_start(const qm_url *url, const char *secret, int64_t deadline,
     if (!log_in(s, deadline, error) || !start_listening(s, error))
         return false;
     /* A target may allow few sessions, and the copy may begin much later. */
-    g_clear_pointer(&s->lun, qm__lun_close);
-    s->export = (nbd_export){.size = s->first.size,
-                             .block_size = s->first.block_size,
-                             .preferred = s->first.best_size,
-                             .read_only = s->first.read_only};
-    s->thread = qm__thread_new("qm-lun-server", serve, s, error);
-    if (s->thread == NULL)
+    log_out(&s->nbd);
+    s->nbd.export = (nbd_export){.size = s->first.size,
+                                 .block_size = s->first.block_size,
+                                 .preferred = s->first.best_size,
+                                 .read_only = s->first.read_only};
+    if (!qm__nbd_server_start(&s->nbd, error))
         return false;
     *ret = g_steal_pointer(&s);
     return true;
@@ -291,7 +171,7 @@ qm__lun_server_name(const qm_lun_server *s)
 const GError *
 qm__lun_server_error(qm_lun_server *s)
 {
-    return s->error;
+    return s->nbd.error;
 }
 
 void
@@ -299,15 +179,9 @@ qm__lun_server_free(qm_lun_server *s)
 {
     if (s == NULL)
         return;
-    if (s->thread != NULL) {
-        qm__event_set(s->stop);
-        g_thread_join(s->thread);
-    }
+    qm__nbd_server_stop(&s->nbd);
     qm__lun_close(s->lun);
-    qm__fd_close(s->listener);
-    qm__fd_close(s->stop);
-    if (s->error != NULL)
-        g_error_free(s->error);
+    qm__fd_close(s->nbd.listener);
     qm__secret_free(s->secret);
     g_free(s->name);
     qm_url_free(s->url);
