@@ -5,13 +5,19 @@
 #include "strv.h"
 
 void
-qm__strv_append(GStrv *list, const char *text)
+qm__strv_take(GStrv *list, char *text)
 {
     guint n = *list != NULL ? g_strv_length(*list) : 0;
 
     *list = g_renew(char *, *list, n + 2);
-    (*list)[n] = g_strdup(text);
+    (*list)[n] = text;
     (*list)[n + 1] = NULL;
+}
+
+void
+qm__strv_append(GStrv *list, const char *text)
+{
+    qm__strv_take(list, g_strdup(text));
 }
 
 bool

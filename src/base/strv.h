@@ -7,6 +7,8 @@
 
 /* Appends a copy of @text.  @list may point to NULL. */
 void qm__strv_append(GStrv *list, const char *text);
+/* Appends @text itself. */
+void qm__strv_take(GStrv *list, char *text);
 /* g_strv_contains() for a list that is not const. */
 bool qm__strv_has(char *const *list, const char *text);
 /* strcmp() for qsort() and g_ptr_array_sort(). */

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/strv.h"
 #include "domxml-internal.h"
 #include "needs.h"
 #include "pins.h"
@@ -70,11 +71,11 @@ read_machine(qm_needs *needs, const xmlNode *root)
 static void
 read_interfaces(qm_needs *needs, const xmlNode *root)
 {
-    g_autoptr(GStrvBuilder) bridges = g_strv_builder_new();
-    g_autoptr(GStrvBuilder) networks = g_strv_builder_new();
-    g_autoptr(GStrvBuilder) devices = g_strv_builder_new();
     const xmlNode *all = qm__walk_child(root, "devices");
 
+    needs->bridges = g_new0(char *, 1);
+    needs->networks = g_new0(char *, 1);
+    needs->devices = g_new0(char *, 1);
     QM_EACH_CHILD (n, all, "interface") {
         const xmlNode *source = qm__walk_child(n, "source");
         g_autofree char *bridge = qm__walk_get(source, "bridge");
@@ -82,15 +83,12 @@ read_interfaces(qm_needs *needs, const xmlNode *root)
         g_autofree char *device = qm__walk_get(source, "dev");
 
         if (network != NULL)
-            g_strv_builder_add(networks, network);
+            qm__strv_append(&needs->networks, network);
         else if (bridge != NULL)
-            g_strv_builder_add(bridges, bridge);
+            qm__strv_append(&needs->bridges, bridge);
         else if (device != NULL && device[0] != '/') /* vDPA: no network's */
-            g_strv_builder_add(devices, device);
+            qm__strv_append(&needs->devices, device);
     }
-    needs->bridges = g_strv_builder_end(bridges);
-    needs->networks = g_strv_builder_end(networks);
-    needs->devices = g_strv_builder_end(devices);
 }
 
 bool

@@ -22,6 +22,7 @@
 #include "base/fail.h"
 #include "base/plain.h"
 #include "base/spawn.h"
+#include "base/strv.h"
 #include "base/timeouts.h"
 #include "ops/registry.h"
 #include "domain/edit/import-xml.h"
@@ -80,20 +81,17 @@ static const struct {
 };
 
 static bool
-add_source(const importer *m, GStrvBuilder *argv, GError **error)
+add_source(const importer *m, GStrv *argv, GError **error)
 {
     const char *from = m->request->source, *vm = m->request->name;
 
     if (strstr(from, "://") != NULL) {
         if (vm == NULL)
             return qm__refuse(error, "specify which VM of %s to import", from);
-        g_strv_builder_add(argv, "-ic");
-        g_strv_builder_add(argv, from);
-        if (m->request->password_file != NULL) {
-            g_strv_builder_add(argv, "-ip");
-            g_strv_builder_add(argv, m->request->password_file);
-        }
-        g_strv_builder_add(argv, vm);
+        qm__strv_extend(argv, QM_ARGV("-ic", from));
+        if (m->request->password_file != NULL)
+            qm__strv_extend(argv, QM_ARGV("-ip", m->request->password_file));
+        qm__strv_append(argv, vm);
         return true;
     }
     if (access(from, R_OK) < 0)
@@ -104,13 +102,10 @@ add_source(const importer *m, GStrvBuilder *argv, GError **error)
 
         if (!g_str_has_suffix(lower, kinds[i].suffix))
             continue;
-        g_strv_builder_add(argv, "-i");
-        g_strv_builder_add(argv, kinds[i].input);
-        if (kinds[i].format != NULL) {
-            g_strv_builder_add(argv, "-if");
-            g_strv_builder_add(argv, kinds[i].format);
-        }
-        g_strv_builder_add(argv, from);
+        qm__strv_extend(argv, QM_ARGV("-i", kinds[i].input));
+        if (kinds[i].format != NULL)
+            qm__strv_extend(argv, QM_ARGV("-if", kinds[i].format));
+        qm__strv_append(argv, from);
         return true;
     }
     return qm__refuse(error,
@@ -288,25 +283,17 @@ await_conversion(const importer *m, pid_t pid, GError **error)
 static bool
 convert(importer *m, GError **error)
 {
-    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
-    g_auto(GStrv) all = NULL;
+    g_auto(GStrv) argv = NULL;
     pid_t pid;
 
     if (!make_work(m, error))
         return false;
-    g_strv_builder_add(argv, "virt-v2v");
-    if (!add_source(m, argv, error))
+    qm__strv_append(&argv, "virt-v2v");
+    if (!add_source(m, &argv, error))
         return false;
-    g_strv_builder_add(argv, "-o");
-    g_strv_builder_add(argv, "local");
-    g_strv_builder_add(argv, "-of");
-    g_strv_builder_add(argv, "qcow2");
-    g_strv_builder_add(argv, "-on");
-    g_strv_builder_add(argv, m->name);
-    g_strv_builder_add(argv, "-os");
-    g_strv_builder_add(argv, m->work);
-    all = g_strv_builder_end(argv);
-    return start_conversion(m->request, all, &pid, error) &&
+    qm__strv_extend(&argv, QM_ARGV("-o", "local", "-of", "qcow2", "-on",
+                                   m->name, "-os", m->work));
+    return start_conversion(m->request, argv, &pid, error) &&
            await_conversion(m, pid, error);
 }
 
@@ -364,17 +351,15 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
 static bool
 look_at_source(importer *m, char **ret_text, GError **error)
 {
-    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
-    g_auto(GStrv) all = NULL;
+    g_auto(GStrv) argv = NULL;
     g_autofree char *why = NULL, *xml = NULL, *here = NULL;
     int code;
 
-    g_strv_builder_add(argv, "virt-v2v");
-    if (!add_source(m, argv, error))
+    qm__strv_append(&argv, "virt-v2v");
+    if (!add_source(m, &argv, error))
         return false;
-    g_strv_builder_add(argv, "--print-source");
-    all = g_strv_builder_end(argv);
-    if (!qm__spawn((const char *const *) all, source_deadline(m), &code,
+    qm__strv_append(&argv, "--print-source");
+    if (!qm__spawn((const char *const *) argv, source_deadline(m), &code,
                    ret_text, &why, error))
         return false;
     if (code != 0)

@@ -18,6 +18,7 @@
 #include "base/crc32c.h"
 #include "base/fail.h"
 #include "base/spawn.h"
+#include "base/strv.h"
 #include "base/timeouts.h"
 #include "handles.h"
 #include "vm.h"
@@ -46,7 +47,7 @@ qm__ssh_command(const char *uri, const char *const *options,
                 const char *command)
 {
     g_autoptr(GUri) u = g_uri_parse(uri, G_URI_FLAGS_NONE, NULL);
-    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
+    GStrv argv = NULL;
     g_autoptr(GHashTable) given = NULL;
     const char *program, *key, *verify;
 
@@ -58,29 +59,18 @@ qm__ssh_command(const char *uri, const char *const *options,
     program = g_hash_table_lookup(given, "command");
     key = g_hash_table_lookup(given, "keyfile");
     verify = g_hash_table_lookup(given, "no_verify");
-    g_strv_builder_add(argv, program != NULL ? program : "ssh");
-    for (; *options != NULL; options++)
-        g_strv_builder_add(argv, *options);
-    if (g_uri_get_port(u) > 0) {
-        g_autofree char *port = g_strdup_printf("-p%d", g_uri_get_port(u));
-
-        g_strv_builder_add(argv, port);
-    }
-    if (g_uri_get_userinfo(u) != NULL) {
-        g_strv_builder_add(argv, "-l");
-        g_strv_builder_add(argv, g_uri_get_userinfo(u));
-    }
-    if (key != NULL) {
-        g_strv_builder_add(argv, "-i");
-        g_strv_builder_add(argv, key);
-    }
+    qm__strv_append(&argv, program != NULL ? program : "ssh");
+    qm__strv_extend(&argv, options);
+    if (g_uri_get_port(u) > 0)
+        qm__strv_take(&argv, g_strdup_printf("-p%d", g_uri_get_port(u)));
+    if (g_uri_get_userinfo(u) != NULL)
+        qm__strv_extend(&argv, QM_ARGV("-l", g_uri_get_userinfo(u)));
+    if (key != NULL)
+        qm__strv_extend(&argv, QM_ARGV("-i", key));
     if (verify != NULL && strcmp(verify, "0") != 0)
-        g_strv_builder_add(argv, "-oStrictHostKeyChecking=no");
-    g_strv_builder_add(argv, "--");
-    g_strv_builder_add(argv, g_uri_get_host(u));
-    if (command != NULL)
-        g_strv_builder_add(argv, command);
-    return g_strv_builder_end(argv);
+        qm__strv_append(&argv, "-oStrictHostKeyChecking=no");
+    qm__strv_extend(&argv, QM_ARGV("--", g_uri_get_host(u), command));
+    return argv;
 }
 
 /* ssh's sockets have the label of its process, to which no guest may connect.
@@ -227,27 +217,20 @@ tie_to_parent(void *unused)
     (void) setpgid(0, 0); /* Ctrl-C may come too late to stop the migration */
 }
 
-static void
-add_taken(GStrvBuilder *options, char *option)
-{
-    g_strv_builder_add(options, option);
-    g_free(option);
-}
-
 /* The host's key is known under the name in @uri. */
 static void
-add_address(GStrvBuilder *options, const char *uri, const char *address)
+add_address(GStrv *options, const char *uri, const char *address)
 {
     g_autoptr(GUri) login = g_uri_parse(uri, G_URI_FLAGS_NONE, NULL);
     const char *host = g_uri_get_host(login);
     int port = g_uri_get_port(login);
 
-    add_taken(options,
-              g_strconcat("-oHostName=", address + strlen("tcp://"), NULL));
-    add_taken(options,
-              port > 0 && port != 22
-                  ? g_strdup_printf("-oHostKeyAlias=[%s]:%d", host, port)
-                  : g_strconcat("-oHostKeyAlias=", host, NULL));
+    qm__strv_take(options,
+                  g_strconcat("-oHostName=", address + strlen("tcp://"), NULL));
+    qm__strv_take(options,
+                  port > 0 && port != 22
+                      ? g_strdup_printf("-oHostKeyAlias=[%s]:%d", host, port)
+                      : g_strconcat("-oHostKeyAlias=", host, NULL));
 }
 
 /* @ends: the paths on the other host. */
@@ -266,18 +249,17 @@ start_ssh(qm_tunnel *t, const char *uri, const char *address,
         "-oStreamLocalBindMask=0111", /* the directory restricts access */
         "-oServerAliveInterval=3",
         "-oServerAliveCountMax=4",
+        NULL,
     };
-    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_auto(GStrv) options = NULL, argv = NULL;
     g_autoptr(GError) why = NULL;
 
-    for (size_t i = 0; i < G_N_ELEMENTS(fixed); i++)
-        g_strv_builder_add(builder, fixed[i]);
+    qm__strv_extend(&options, fixed);
     for (int i = 0; i < SOCKETS; i++)
-        add_taken(builder, g_strdup_printf("-L%s:%s", path_of(t, i), ends[i]));
+        qm__strv_take(&options,
+                      g_strdup_printf("-L%s:%s", path_of(t, i), ends[i]));
     if (address != NULL)
-        add_address(builder, uri, address);
-    options = g_strv_builder_end(builder);
+        add_address(&options, uri, address);
     argv = qm__ssh_command(uri, (const char *const *) options, NULL);
     remove_sockets(t); /* of a process that was killed */
     t->output = qm__input_file("");

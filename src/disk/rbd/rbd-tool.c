@@ -24,10 +24,8 @@
 static void
 add_option(GStrv *argv, const char *name, const char *value)
 {
-    g_autofree char *option = g_strconcat(name, "=", value, NULL);
-
     if (value != NULL)
-        qm__strv_append(argv, option);
+        qm__strv_take(argv, g_strconcat(name, "=", value, NULL));
 }
 
 /* @ret_output may be NULL. */

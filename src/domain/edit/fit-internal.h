@@ -18,7 +18,7 @@ typedef struct {
     xmlNode *root, *devices;
     xmlNode *old;  /* what was changed for the last host; NULL: nothing */
     xmlNode *kept; /* the same, for this one */
-    GStrvBuilder *changes;
+    GStrv changes;
 } qm_fitting;
 
 /* What the vault has at @place, where the XML says @now.  What somebody has

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/strv.h"
 #include "fit-internal.h"
 #include "domain/pins.h"
 #include "domain/domxml-internal.h"
@@ -55,18 +56,17 @@ static void
 fit_kind(qm_fitting *f, qm_pin_kind kind, const char *here, const char *what)
 {
     pinning p = {.f = f, .fits = true};
-    g_autofree char *line = NULL;
 
     if (here == NULL || !qm__cpuset_parse(here, &p.here))
         return; /* not known */
     qm__pins_visit(f->root, kind, fit_pin, &p);
-    if (!p.changed)
-        return;
-    line = p.fits ? g_strdup_printf("pinned to its %s again", what)
-                  : g_strdup_printf("not pinned as it should be: %s has "
-                                    "only %s %s",
-                                    f->host->node, what, here);
-    g_strv_builder_add(f->changes, line);
+    if (p.changed)
+        qm__strv_take(&f->changes,
+                      p.fits
+                          ? g_strdup_printf("pinned to its %s again", what)
+                          : g_strdup_printf(
+                                "not pinned as it should be: %s has only %s %s",
+                                f->host->node, what, here));
 }
 
 void

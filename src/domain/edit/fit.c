@@ -9,6 +9,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 #include "base/cause.h"
+#include "base/strv.h"
 #include "base/xml-walk.h"
 #include "domain/domxml-internal.h"
 #include "fit-internal.h"
@@ -166,7 +167,6 @@ fit_display(qm_fitting *f, xmlNode *graphics, const char *place)
     g_autofree char *now = address_of(graphics);
     g_autofree char *wanted = NULL;
     g_autofree char *there = NULL;
-    g_autofree char *line = NULL;
     bool loopback;
 
     if (now == NULL)
@@ -178,11 +178,12 @@ fit_display(qm_fitting *f, xmlNode *graphics, const char *place)
     if (strcmp(there, now) == 0)
         return;
     set_address(graphics, there);
-    line = loopback ? g_strdup_printf("display on %s only: %s has no address "
-                                      "in the network of %s",
-                                      there, f->host->node, wanted)
-                    : g_strdup_printf("display on %s", there);
-    g_strv_builder_add(f->changes, line);
+    qm__strv_take(&f->changes,
+                  loopback
+                      ? g_strdup_printf("display on %s only: %s has no address "
+                                        "in the network of %s",
+                                        there, f->host->node, wanted)
+                      : g_strdup_printf("display on %s", there));
 }
 
 static void
@@ -213,15 +214,15 @@ static void
 fit_drive(qm_fitting *f, xmlNode *drive)
 {
     g_autoptr(qm_disk) medium = qm__xml_disk(drive);
-    g_autofree char *line = NULL;
 
     if (medium->name == NULL || !f->host->is_missing(medium, f->host->opaque))
         return;
     eject(drive, medium);
-    line = g_strdup_printf("%s" QM_CAUSE_EJECTED "%s has no %s",
-                           medium->target != NULL ? medium->target : "medium",
-                           f->host->node, medium->name);
-    g_strv_builder_add(f->changes, line);
+    qm__strv_take(
+        &f->changes,
+        g_strdup_printf("%s" QM_CAUSE_EJECTED "%s has no %s",
+                        medium->target != NULL ? medium->target : "medium",
+                        f->host->node, medium->name));
 }
 
 static void
@@ -238,9 +239,8 @@ bool
 qm__fit(const char *xml, const qm_fit_host *host, char **ret_xml,
         GStrv *ret_changes, GError **error)
 {
-    g_autoptr(GStrvBuilder) changes = g_strv_builder_new();
     g_autoptr(xmlDoc) doc = NULL;
-    qm_fitting f = {.host = host, .changes = changes};
+    qm_fitting f = {.host = host};
 
     f.devices = qm__xml_open_devices(xml, &doc, error);
     if (f.devices == NULL)
@@ -254,8 +254,8 @@ qm__fit(const char *xml, const qm_fit_host *host, char **ret_xml,
     qm__fit_pins(&f);
     if (f.old != NULL)
         xmlFreeNode(f.old);
-    *ret_changes = g_strv_builder_end(changes);
-    *ret_xml = **ret_changes != NULL ? qm__walk_text(doc, f.root) : NULL;
+    *ret_changes = f.changes != NULL ? f.changes : g_new0(char *, 1);
+    *ret_xml = f.changes != NULL ? qm__walk_text(doc, f.root) : NULL;
     return true;
 }
 

@@ -247,7 +247,7 @@ static bool
 inherit_parameters(const qm_op_context *ctx, const qm_new_vm *vm,
                    GError **error)
 {
-    g_autoptr(GPtrArray) list = g_ptr_array_new_with_free_func(g_free);
+    g_auto(GStrv) list = NULL;
     g_auto(qm_set_result) unused = {0};
     size_t count;
     const qm_parameter *table = qm__parameters(&count);
@@ -256,14 +256,12 @@ inherit_parameters(const qm_op_context *ctx, const qm_new_vm *vm,
         const char *value = qm__config_given(vm->config, table[i].name);
 
         if (value != NULL && !table[i].unique)
-            g_ptr_array_add(list, g_strconcat(table[i].name, "=", value, NULL));
+            qm__strv_take(&list, g_strconcat(table[i].name, "=", value, NULL));
     }
-    g_ptr_array_add(list, NULL);
-    return list->len == 1 ||
-           qm__op_set(ctx,
-                      &(qm_set_request){.vm = vm->request->name,
-                                        .assignments = (char **) list->pdata},
-                      &unused, error);
+    return list == NULL || qm__op_set(ctx,
+                                      &(qm_set_request){.vm = vm->request->name,
+                                                        .assignments = list},
+                                      &unused, error);
 }
 
 /* libvirt has chosen MAC addresses and the place of the UEFI variables. */

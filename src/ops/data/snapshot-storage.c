@@ -42,8 +42,6 @@ qm__storage_snapshot_list(qm_session *s, qm_snapshot_result *ret,
         if (!qm__storage_snapshots(s, disk, &all, error))
             return false;
         QM_EACH_ITEM (const qm_image_snapshot, one, all) {
-            g_autofree char *xml = NULL;
-
             if (qm__strv_has(names, one->name) ||
                 g_str_has_prefix(one->name, QM_BACKUP_SNAPSHOT))
                 continue;
@@ -51,9 +49,9 @@ qm__storage_snapshot_list(qm_session *s, qm_snapshot_result *ret,
                 !qm__images_of(disk)->descriptions(disk, &host, &texts, error))
                 return false;
             asked = true;
-            xml = describe(one, qm__strv_value(texts, one->name));
             qm__strv_append(&names, one->name);
-            qm__strv_append(&list, xml);
+            qm__strv_take(&list,
+                          describe(one, qm__strv_value(texts, one->name)));
         }
     }
     parsed = qm__snapshots_parse(list);

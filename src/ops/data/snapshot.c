@@ -153,15 +153,14 @@ create_external(qm_session *s, const char *xml, bool *ret_quiesced,
 static GStrv
 name_overlays(const qm_session *s, const char *name)
 {
-    GStrv paths = g_new0(char *, s->disks->len + 1);
+    GStrv paths = g_new0(char *, 1);
 
-    for (guint i = 0; i < s->disks->len; i++) {
-        const qm_disk *d = s->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, s->disks) {
         g_autofree char *dir = g_path_get_dirname(d->path);
         g_autofree char *stem =
             g_strdup_printf("%s-%s-since-%s", s->name, d->target, name);
 
-        paths[i] = qm__unused_path(dir, stem, "qcow2");
+        qm__strv_take(&paths, qm__unused_path(dir, stem, "qcow2"));
     }
     return paths;
 }

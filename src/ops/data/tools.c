@@ -77,19 +77,15 @@ qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
 {
     g_autofree char *output = NULL, *reason = NULL;
     progress p = {.session = s, .doing = doing};
-    g_autoptr(GPtrArray) command = g_ptr_array_new();
+    g_auto(GStrv) command = NULL;
     int code;
 
     /* systemd gives a service none, and virtnbdrestore fails without it. */
-    if (g_getenv("HOME") == NULL) {
-        g_ptr_array_add(command, (char *) "env");
-        g_ptr_array_add(command, (char *) "HOME=/");
-    }
-    do
-        g_ptr_array_add(command, (char *) *argv);
-    while (*argv++ != NULL);
-    if (!qm__spawn_polled((const char *const *) command->pdata, s->bandwidth,
-                          on_poll, &p, &code, &output, error))
+    if (g_getenv("HOME") == NULL)
+        qm__strv_extend(&command, QM_ARGV("env", "HOME=/"));
+    qm__strv_extend(&command, argv);
+    if (!qm__spawn_polled((const char *const *) command, s->bandwidth, on_poll,
+                          &p, &code, &output, error))
         return false;
     if (code != 0) {
         reason = find_reason(output);
