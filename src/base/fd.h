@@ -22,6 +22,34 @@ qm__fd_close(qm_fd fd)
 }
 G_DEFINE_AUTO_CLEANUP_FREE_FUNC(qm_fd, qm__fd_close, -1)
 
+/* For a descriptor that blocks.  False: see errno. */
+static inline bool
+qm__fd_write(qm_fd fd, const void *data, size_t length)
+{
+    for (size_t done = 0; done < length;) {
+        ssize_t n = TEMP_FAILURE_RETRY(
+            write(fd, (const char *) data + done, length - done));
+
+        if (n < 0)
+            return false;
+        done += (size_t) n;
+    }
+    return true;
+}
+
+/* Until @buf is full, or to the end.  Returns the length; -1: see errno. */
+static inline ssize_t
+qm__fd_read(qm_fd fd, void *buf, size_t size)
+{
+    size_t have = 0;
+    ssize_t n = 0;
+
+    while (have < size && (n = TEMP_FAILURE_RETRY(
+                               read(fd, (char *) buf + have, size - have))) > 0)
+        have += (size_t) n;
+    return n < 0 ? -1 : (ssize_t) have;
+}
+
 /* An eventfd, which is readable while it is set.  -1: see errno. */
 static inline qm_fd
 qm__event_new(void)

@@ -127,21 +127,13 @@ reap(pid_t pid, int64_t deadline, int *ret_status)
 int
 qm__input_file(const char *input)
 {
-    size_t length = strlen(input), done = 0;
     int fd = memfd_create("input", MFD_CLOEXEC);
 
-    while (fd >= 0 && done < length) {
-        ssize_t n = write(fd, input + done, length - done);
-
-        if (n <= 0 && errno != EINTR) {
-            (void) close(fd);
-            return -1;
-        }
-        done += n > 0 ? (size_t) n : 0;
-    }
-    if (fd >= 0)
-        (void) lseek(fd, 0, SEEK_SET);
-    return fd;
+    if (fd >= 0 && qm__fd_write(fd, input, strlen(input)) &&
+        lseek(fd, 0, SEEK_SET) == 0)
+        return fd;
+    qm__fd_close(fd);
+    return -1;
 }
 
 static void

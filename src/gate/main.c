@@ -23,6 +23,7 @@
 #include "base/fail.h"
 #include "control.h"
 #include "base/crash.h"
+#include "base/fd.h"
 #include "base/harden.h"
 #include "base/socket-label.h"
 #include "base/log.h"
@@ -136,18 +137,13 @@ static int
 await_report(int fd)
 {
     char line[REPORT_MAX + 1] = "";
-    size_t length = 0;
-    ssize_t n;
+    ssize_t length = qm__fd_read(fd, line, REPORT_MAX);
 
-    while (length < REPORT_MAX &&
-           ((n = read(fd, line + length, REPORT_MAX - length)) > 0 ||
-            (n < 0 && errno == EINTR)))
-        length += n > 0 ? (size_t) n : 0;
-    if (length == 0) {
+    if (length <= 0) {
         fprintf(stderr, "quickmig-gate: ended without a report\n");
         return EXIT_FAILURE;
     }
-    fwrite(line, 1, length, stdout);
+    fwrite(line, 1, (size_t) length, stdout);
     return g_str_has_prefix(line, "{\"ok\":true") ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

@@ -11,6 +11,7 @@
 #include <json-glib/json-glib.h>
 #include <uuid/uuid.h>
 #include "base/fail.h"
+#include "base/fd.h"
 #include "base/runtime.h"
 #include "base/secret.h"
 #include "storage/iscsi/ways.h"
@@ -256,41 +257,24 @@ gate_settings_parse(const char *json, size_t length, gate_settings **ret,
     return ok;
 }
 
-static bool
-read_all(int fd, char *buf, size_t size, size_t *ret_length, GError **error)
-{
-    size_t length = 0;
-
-    while (length < size) {
-        ssize_t n = read(fd, buf + length, size - length);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return qm__fail(
-                error, QM_ERROR_IO,
-                "cannot read the gate's configuration from standard "
-                "input: %s",
-                g_strerror(errno));
-        if (n == 0) {
-            *ret_length = length;
-            return true;
-        }
-        length += (size_t) n;
-    }
-    return qm__fail(error, QM_ERROR_INVALID,
-                    "the gate's configuration is larger than %d bytes",
-                    INPUT_MAX);
-}
-
 bool
 gate_settings_read(int fd, gate_settings **ret, GError **error)
 {
     g_autofree char *buf = g_malloc(INPUT_MAX);
-    size_t length;
-    bool ok = read_all(fd, buf, INPUT_MAX, &length, error) &&
-              gate_settings_parse(buf, length, ret, error);
+    ssize_t length = qm__fd_read(fd, buf, INPUT_MAX);
+    bool ok;
 
+    if (length < 0)
+        ok = qm__fail(error, QM_ERROR_IO,
+                      "cannot read the gate's configuration from standard "
+                      "input: %s",
+                      g_strerror(errno));
+    else if (length == INPUT_MAX)
+        ok = qm__fail(error, QM_ERROR_INVALID,
+                      "the gate's configuration is larger than %d bytes",
+                      INPUT_MAX);
+    else
+        ok = gate_settings_parse(buf, (size_t) length, ret, error);
     explicit_bzero(buf, INPUT_MAX);
     return ok;
 }

@@ -30,6 +30,7 @@
 #include <unistd.h>
 #include "stream-internal.h"
 #include "base/bounded.h"
+#include "base/fd.h"
 #include "base/timeouts.h"
 
 #define PIECE       (64 * 1024)
@@ -73,22 +74,6 @@ set_blocking(int fd)
     int flags = fcntl(fd, F_GETFL);
 
     (void) fcntl(fd, F_SETFL, flags & ~O_NONBLOCK); /* cannot fail */
-}
-
-static bool
-put(int fd, const uint8_t *data, size_t length)
-{
-    while (length > 0) {
-        ssize_t n = write(fd, data, length);
-
-        if (n < 0 && errno != EINTR)
-            return false;
-        if (n > 0) {
-            data += n;
-            length -= (size_t) n;
-        }
-    }
-    return true;
 }
 
 /* Bytes of header and XML; as long as that is not known: no end. */
@@ -154,7 +139,7 @@ start_again(pump *p)
     set_blocking(p->out);
     (void) fcntl(p->out, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
     pad_beginning(p);
-    return put(p->out, p->sent->data, p->sent->len);
+    return qm__fd_write(p->out, p->sent->data, p->sent->len);
 }
 
 /* The stream ends before the reader has shown of which kind it is. */
@@ -199,7 +184,7 @@ pass_beginning(pump *p, bool *ret_more)
             return finish_early(p);
         }
         g_byte_array_append(p->sent, buf, (guint) n);
-        if (!put(p->out, buf, (size_t) n) && !start_again(p))
+        if (!qm__fd_write(p->out, buf, (size_t) n) && !start_again(p))
             return false;
     }
     g_atomic_int_set(p->reading, p->last_open ? 2 : 1);

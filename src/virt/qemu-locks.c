@@ -15,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "base/each.h"
+#include "base/fd.h"
 #include "base/proc.h"
 #include "base/share.h"
 #include "qemu-locks.h"
@@ -58,14 +59,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(image, image_free)
 static int64_t
 run_duplicate(const qm_io_call *call, void *data)
 {
-    int process = (int) syscall(SYS_pidfd_open, (pid_t) call->number, 0);
-    int64_t fd;
+    g_auto(qm_fd) process =
+        (int) syscall(SYS_pidfd_open, (pid_t) call->number, 0);
 
-    if (process < 0)
-        return -1;
-    fd = syscall(SYS_pidfd_getfd, process, call->fd, 0);
-    (void) close(process);
-    return fd;
+    return process >= 0 ? syscall(SYS_pidfd_getfd, process, call->fd, 0) : -1;
 }
 
 static int64_t

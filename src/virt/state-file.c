@@ -228,25 +228,6 @@ qm__state_read(const char *path, size_t most, int64_t until, GBytes **ret,
 
 /* --- writing ------------------------------------------------------------- */
 
-static bool
-write_all(int fd, const char *path, GBytes *data, GError **error)
-{
-    size_t length;
-    const uint8_t *from = g_bytes_get_data(data, &length);
-
-    while (length > 0) {
-        ssize_t n = write(fd, from, length);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return fail("writing", path, error);
-        from += n;
-        length -= (size_t) n;
-    }
-    return fsync(fd) == 0 || fail("writing", path, error);
-}
-
 /* QEMU and swtpm have to get through, whatever our umask is. */
 static bool
 make_parents(const char *dir, GError **error)
@@ -285,9 +266,12 @@ write_new(const char *path, GBytes *data, uid_t uid, gid_t gid, GError **error)
     fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return fail("making", path, error);
-    return write_all(fd, path, data, error) &&
-           (fchown(fd, uid, gid) == 0 ||
-            fail("changing the owner of", path, error));
+    if (!qm__fd_write(fd, g_bytes_get_data(data, NULL),
+                      g_bytes_get_size(data)) ||
+        fsync(fd) < 0)
+        return fail("writing", path, error);
+    return fchown(fd, uid, gid) == 0 ||
+           fail("changing the owner of", path, error);
 }
 
 static bool

@@ -26,6 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "base/each.h"
+#include "base/fd.h"
 #include "base/proc.h"
 #include "base/uuid-text.h"
 #include "domain/scratch/scratch.h"
@@ -53,20 +54,13 @@ read_proc(const char *pid, const char *name, size_t *ret_length)
 {
     g_autofree char *path = g_build_filename("/proc", pid, name, NULL);
     g_autofree char *text = g_malloc(CMDLINE_MAX + 1);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    size_t have = 0;
-    ssize_t n = 0;
+    g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t n = fd >= 0 ? qm__fd_read(fd, text, CMDLINE_MAX) : -1;
 
-    if (fd < 0)
+    if (n <= 0)
         return NULL;
-    while (have < CMDLINE_MAX &&
-           (n = read(fd, text + have, CMDLINE_MAX - have)) > 0)
-        have += (size_t) n;
-    (void) close(fd);
-    if (n < 0 || have == 0)
-        return NULL;
-    text[have] = '\0';
-    *ret_length = have;
+    text[n] = '\0';
+    *ret_length = (size_t) n;
     return g_steal_pointer(&text);
 }
 
@@ -286,7 +280,7 @@ kill_if(const char *pid, const char *uuid_text, int64_t since,
         qm_kill_reason reason)
 {
     const int64_t tick = QM_S / 100 + 1; /* start times are cut to ticks */
-    int fd = (int) syscall(SYS_pidfd_open, atoi(pid), 0);
+    g_auto(qm_fd) fd = (int) syscall(SYS_pidfd_open, atoi(pid), 0);
     struct pollfd p = {.fd = fd, .events = POLLIN};
     bool killed;
 
@@ -298,7 +292,6 @@ kill_if(const char *pid, const char *uuid_text, int64_t since,
              qm__kill_qemu(fd, reason);
     if (killed)
         (void) poll(&p, 1, (int) (GONE_IN / QM_MS)); /* gone, or will be */
-    (void) close(fd);
     return killed;
 }
 

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/fs-cache.h"
 #include "vault-dir.h"
 
@@ -137,8 +138,7 @@ read_all(int fd, bool size_is_current, off_t offset, char *buf, size_t length)
 static int64_t
 run_read_file(const qm_io_call *call, void *data)
 {
-    int64_t result;
-    int fd, code;
+    g_auto(qm_fd) fd = -1;
 
     if (call->flags & REVALIDATE)
         qm__fs_revalidate_here(call->fd);
@@ -147,12 +147,8 @@ run_read_file(const qm_io_call *call, void *data)
                     ((call->flags & ON_NFS) ? O_DIRECT : 0));
     if (fd < 0)
         return -1;
-    result = read_all(fd, (call->flags & ON_NFS) != 0, call->number, data,
-                      call->length);
-    code = errno;
-    (void) close(fd); /* only read */
-    errno = code;
-    return result;
+    return read_all(fd, (call->flags & ON_NFS) != 0, call->number, data,
+                    call->length);
 }
 
 static bool
