@@ -8,13 +8,13 @@
 #include <uuid/uuid.h>
 #include "fail.h"
 #include "key-file.h"
+#include "uuid-text.h"
 
 static void
 put(GKeyFile *file, const char *group, const qm_key *k, const void *at)
 {
     const char *const *text = at;
     const GStrv *list = at;
-    char uuid[UUID_STR_LEN];
     uint64_t number;
 
     switch (k->type) {
@@ -32,8 +32,7 @@ put(GKeyFile *file, const char *group, const qm_key *k, const void *at)
         g_key_file_set_string(file, group, k->name, at);
         break;
     case QM_KEY_UUID:
-        uuid_unparse_lower(at, uuid);
-        g_key_file_set_string(file, group, k->name, uuid);
+        g_key_file_set_string(file, group, k->name, QM_UUID_TEXT(at));
         break;
     case QM_KEY_BOOL:
         if (*(const bool *) at || !k->sparse)

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "storage/big-endian.h"
 #include "image-header.h"
 
 enum { /* byte offsets in a qcow2 header */
@@ -54,16 +55,6 @@ enum { /* byte offsets in a qcow2 header */
 
 #define DAMAGED "has a damaged qcow2 header"
 
-static uint64_t
-big_endian(const uint8_t *data, size_t bytes)
-{
-    uint64_t value = 0;
-
-    for (size_t i = 0; i < bytes; i++)
-        value = value << 8 | data[i];
-    return value;
-}
-
 /* The first reason is the one that is reported. */
 static void
 reject(qm_qcow2_header *h, const char *reason)
@@ -84,15 +75,15 @@ parse_features(const uint8_t *data, qm_qcow2_header *h)
 {
     const uint64_t known = INCOMPATIBLE_DIRTY | INCOMPATIBLE_COMPRESSION |
                            INCOMPATIBLE_EXTENDED_L2;
-    uint64_t incompatible = big_endian(data + AT_INCOMPATIBLE, 8);
-    uint64_t compatible = big_endian(data + AT_COMPATIBLE, 8);
+    uint64_t incompatible = qm__get_be64(data + AT_INCOMPATIBLE);
+    uint64_t compatible = qm__get_be64(data + AT_COMPATIBLE);
 
     if ((incompatible & INCOMPATIBLE_CORRUPT) != 0)
         reject(h, "is marked as corrupt");
     if ((incompatible & INCOMPATIBLE_DATA_FILE) != 0)
         reject(h, "has an external data file");
     if ((incompatible & ~known) != 0 || compatible > COMPATIBLE_LAZY ||
-        big_endian(data + AT_AUTOCLEAR, 8) > AUTOCLEAR_BITMAPS)
+        qm__get_be64(data + AT_AUTOCLEAR) > AUTOCLEAR_BITMAPS)
         reject(h, "uses an unknown qcow2 feature");
     h->extended_l2 = (incompatible & INCOMPATIBLE_EXTENDED_L2) != 0;
     h->lazy_refcounts = (compatible & COMPATIBLE_LAZY) != 0;
@@ -103,8 +94,8 @@ parse_extensions(const uint8_t *data, uint64_t at, uint64_t end,
                  qm_qcow2_header *h)
 {
     while (at + 8 <= end) {
-        uint64_t type = big_endian(data + at, 4);
-        uint64_t length = big_endian(data + at + 4, 4);
+        uint64_t type = qm__get_be32(data + at);
+        uint64_t length = qm__get_be32(data + at + 4);
 
         at += 8;
         if (type == EXTENSION_END)
@@ -118,7 +109,7 @@ parse_extensions(const uint8_t *data, uint64_t at, uint64_t end,
         else if (type == EXTENSION_BITMAPS)
             h->bitmaps = true;
         else if (type == EXTENSION_LUKS && length >= 8)
-            h->luks_offset = big_endian(data + at, 8);
+            h->luks_offset = qm__get_be64(data + at);
         else if (type != EXTENSION_FEATURE_NAMES)
             reject(h, "has an unknown qcow2 header extension");
         at += (length + 7) / 8 * 8;
@@ -128,11 +119,11 @@ parse_extensions(const uint8_t *data, uint64_t at, uint64_t end,
 static void
 parse_qcow2(const uint8_t *data, size_t length, bool v3, qm_qcow2_header *h)
 {
-    uint64_t name_at = big_endian(data + AT_BACKING_OFFSET, 8);
-    uint64_t name_length = big_endian(data + AT_BACKING_LENGTH, 4);
-    uint64_t bits = big_endian(data + AT_CLUSTER_BITS, 4);
-    uint64_t encryption = big_endian(data + AT_ENCRYPTION, 4);
-    uint64_t start = v3 ? big_endian(data + AT_HEADER_LENGTH, 4) : V2_LENGTH;
+    uint64_t name_at = qm__get_be64(data + AT_BACKING_OFFSET);
+    uint64_t name_length = qm__get_be32(data + AT_BACKING_LENGTH);
+    uint64_t bits = qm__get_be32(data + AT_CLUSTER_BITS);
+    uint64_t encryption = qm__get_be32(data + AT_ENCRYPTION);
+    uint64_t start = v3 ? qm__get_be32(data + AT_HEADER_LENGTH) : V2_LENGTH;
 
     if (bits < MIN_CLUSTER_BITS || bits > MAX_CLUSTER_BITS ||
         (v3 && start < V3_LENGTH) || start > length ||
@@ -142,10 +133,10 @@ parse_qcow2(const uint8_t *data, size_t length, bool v3, qm_qcow2_header *h)
         return;
     }
     h->cluster_size = UINT32_C(1) << bits;
-    h->capacity = big_endian(data + AT_CAPACITY, 8);
-    h->l1_size = (uint32_t) big_endian(data + AT_L1_SIZE, 4);
-    h->l1_offset = big_endian(data + AT_L1_OFFSET, 8);
-    h->snapshots = (uint32_t) big_endian(data + AT_SNAPSHOTS, 4);
+    h->capacity = qm__get_be64(data + AT_CAPACITY);
+    h->l1_size = qm__get_be32(data + AT_L1_SIZE);
+    h->l1_offset = qm__get_be64(data + AT_L1_OFFSET);
+    h->snapshots = qm__get_be32(data + AT_SNAPSHOTS);
     h->encrypted = encryption != 0;
     if (h->encrypted && encryption != ENCRYPTION_LUKS)
         reject(h, "uses an encryption other than LUKS");
@@ -166,11 +157,10 @@ qm__qcow2_parse(const uint8_t *data, size_t length, qm_qcow2_header *ret)
     if (length < V3_LENGTH || memcmp(data, "QFI\xfb", 4) != 0)
         return;
     ret->qcow2 = true;
-    version = big_endian(data + AT_VERSION, 4);
-    ret->has_backing = big_endian(data + AT_BACKING_OFFSET, 8) != 0;
-    ret->has_data_file =
-        version >= 3 &&
-        (big_endian(data + AT_INCOMPATIBLE, 8) & INCOMPATIBLE_DATA_FILE);
+    version = qm__get_be32(data + AT_VERSION);
+    ret->has_backing = qm__get_be64(data + AT_BACKING_OFFSET) != 0;
+    ret->has_data_file = version >= 3 && (qm__get_be64(data + AT_INCOMPATIBLE) &
+                                          INCOMPATIBLE_DATA_FILE);
     if (version == 2 || version == 3)
         parse_qcow2(data, length, version == 3, ret);
     else
@@ -189,7 +179,7 @@ qm__qcow2_clear(qm_qcow2_header *header)
 void
 qm__qcow2_mark_clean(uint8_t *data)
 {
-    if (big_endian(data + AT_VERSION, 4) >= 3)
+    if (qm__get_be32(data + AT_VERSION) >= 3)
         data[AT_INCOMPATIBLE + 7] &= (uint8_t) ~INCOMPATIBLE_DIRTY;
 }
 
@@ -199,17 +189,16 @@ qm__qcow2_set_backing(uint8_t *data, size_t length, const char *name)
 {
     g_auto(qm_qcow2_header) h = {0};
     size_t size = strlen(name);
-    uint32_t field = GUINT32_TO_BE((uint32_t) size);
     uint64_t at;
 
     qm__qcow2_parse(data, length, &h);
     if (h.backing == NULL || h.unsupported != NULL || size > MAX_BACKING_NAME)
         return false;
-    at = big_endian(data + AT_BACKING_OFFSET, 8);
+    at = qm__get_be64(data + AT_BACKING_OFFSET);
     if (at + size >= MIN(length, h.cluster_size))
         return false;
     memcpy(data + at, name, size + 1);
-    memcpy(data + AT_BACKING_LENGTH, &field, sizeof field);
+    qm__put_be32(data + AT_BACKING_LENGTH, (uint32_t) size);
     return true;
 }
 
@@ -231,10 +220,10 @@ qm__luks_parse(const uint8_t *data, size_t length, qm_luks_header *ret)
     if (length < LUKS_AT_SLOTS + LUKS_SLOTS * LUKS_SLOT_SIZE ||
         memcmp(data, "LUKS\xba\xbe\0\1", 8) != 0)
         return false;
-    *ret = (qm_luks_header){.payload =
-                                big_endian(data + LUKS_AT_PAYLOAD, 4) * 512};
+    *ret = (qm_luks_header){.payload = qm__get_be32(data + LUKS_AT_PAYLOAD) *
+                                       UINT64_C(512)};
     for (size_t i = 0; i < LUKS_SLOTS; i++)
-        if (big_endian(data + LUKS_AT_SLOTS + i * LUKS_SLOT_SIZE, 4) ==
+        if (qm__get_be32(data + LUKS_AT_SLOTS + i * LUKS_SLOT_SIZE) ==
             LUKS_SLOT_IN_USE)
             ret->keys++;
     return true;

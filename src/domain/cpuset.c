@@ -8,27 +8,22 @@
 static bool
 has(const qm_cpuset *set, unsigned n)
 {
-    return n < QM_CPUSET_MAX && (set->bits[n / 64] >> (n % 64) & 1) != 0;
+    return CPU_ISSET_S(n, sizeof set->bits, set->bits);
 }
 
 static void
 put(qm_cpuset *set, unsigned n, bool in)
 {
-    uint64_t bit = UINT64_C(1) << (n % 64);
-
     if (in)
-        set->bits[n / 64] |= bit;
+        CPU_SET_S(n, sizeof set->bits, set->bits);
     else
-        set->bits[n / 64] &= ~bit;
+        CPU_CLR_S(n, sizeof set->bits, set->bits);
 }
 
 static bool
 is_empty(const qm_cpuset *set)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(set->bits); i++)
-        if (set->bits[i] != 0)
-            return false;
-    return true;
+    return CPU_COUNT_S(sizeof set->bits, set->bits) == 0;
 }
 
 static bool
@@ -98,16 +93,14 @@ qm__cpuset_text(const qm_cpuset *set)
 bool
 qm__cpuset_keep(qm_cpuset *set, const qm_cpuset *other)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(set->bits); i++)
-        set->bits[i] &= other->bits[i];
+    CPU_AND_S(sizeof set->bits, set->bits, set->bits, other->bits);
     return !is_empty(set);
 }
 
 void
 qm__cpuset_add(qm_cpuset *set, const qm_cpuset *other)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(set->bits); i++)
-        set->bits[i] |= other->bits[i];
+    CPU_OR_S(sizeof set->bits, set->bits, set->bits, other->bits);
 }
 
 bool

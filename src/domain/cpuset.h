@@ -7,12 +7,12 @@
  * Lists of processors or NUMA nodes, as libvirt and the kernel write them:
  * "0-3,^2,8".  Pure.
  */
-#include <stdint.h>
+#include <sched.h>
 
 #define QM_CPUSET_MAX 16384 /* as libvirt has it */
 
 typedef struct {
-    uint64_t bits[QM_CPUSET_MAX / 64];
+    cpu_set_t bits[QM_CPUSET_MAX / CPU_SETSIZE];
 } qm_cpuset;
 
 /* false: it is not such a list, or an empty one. */

@@ -105,5 +105,9 @@ void qm__xml_add_server(xmlNode *disk, const char *protocol, const char *name,
 
 /* edit/rename.c: replaces the attributes at @path by a list of "OLD=NEW". */
 void qm__xml_rename(xmlNode *from, const char *path, GStrv pairs);
+/* The path from a <domain> to the names of its interfaces' networks. */
+#define QM_XML_NETWORKS                                                        \
+    "devices/interface/source/@*[name()='bridge' or name()='network' or "      \
+    "name()='dev']"
 
 #endif

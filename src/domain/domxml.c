@@ -123,9 +123,6 @@ read_devices(qm_domxml *d, xmlNodePtr devices, GError **error)
             continue;
         if (is_agent_channel(n))
             d->has_agent = true;
-        if (qm__walk_is(n, "tpm") &&
-            qm__walk_has(qm__xml_child(n, "backend"), "type", "emulator"))
-            d->has_tpm = true;
         if (qm__walk_is(n, "disk") && !add_disk(d, n, seen, error))
             return false;
     }

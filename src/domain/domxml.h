@@ -26,7 +26,6 @@ typedef struct qm_domxml {
                            not encrypted */
     char *first_disk;   /* target of the first such disk */
     bool has_agent;     /* a channel for the QEMU guest agent */
-    bool has_tpm;       /* an emulated one */
     int64_t teardown;   /* see qm__teardown_time() */
     char *bound;        /* why its memory cannot be saved; NULL: it can.  See
                            also qm__ask_bound(). */

@@ -8,17 +8,28 @@
 
 /* --- reading ------------------------------------------------------------- */
 
+/* @from: a <disk>, which has its format in <driver>, or a <mirror>. */
+static void
+copy_layer(xmlNode *to, const char *format_as, xmlNode *from,
+           const char *format_in)
+{
+    g_autofree char *type = qm__walk_get(from, "type");
+    g_autofree char *format = qm__xml_get(from, format_in, "type");
+
+    qm__xml_set(to, "type", type != NULL ? type : "file");
+    qm__xml_set(qm__xml_add(to, format_as), "type",
+                format != NULL ? format : "raw");
+    qm__xml_copy(to, qm__xml_child(from, "source"));
+    qm__xml_copy(to, qm__xml_child(from, "backingStore"));
+}
+
 static char *
-describe(const qm_disk *disk, const xmlNode *node)
+describe(xmlNode *node)
 {
     g_autoptr(xmlDoc) doc = xmlNewDoc(BAD_CAST "1.0");
     xmlNode *root = qm__xml_add((xmlNode *) doc, "disk");
 
-    qm__xml_set(root, "type", disk->type != NULL ? disk->type : "file");
-    qm__xml_set(qm__xml_add(root, "driver"), "type",
-                disk->format != NULL ? disk->format : "raw");
-    qm__xml_copy(root, qm__xml_child(node, "source"));
-    qm__xml_copy(root, qm__xml_child(node, "backingStore"));
+    copy_layer(root, "driver", node, "driver");
     /* Numbers that libvirt gives to the images of one run. */
     qm__xml_drop_all(root, ".//@index");
     return qm__walk_text(doc, root);
@@ -53,7 +64,7 @@ qm__sources_read(const char *xml, GPtrArray **ret, GError **error)
 
         if (s->target == NULL || !qm__source_is_tracked(s))
             continue;
-        s->chain_xml = describe(s, n);
+        s->chain_xml = describe(n);
         s->adoptable = can_be_gated(s) ? g_strdup(s->xml) : NULL;
         g_ptr_array_add(sources, g_steal_pointer(&s));
     }
@@ -70,23 +81,8 @@ source_of(const char *target, xmlNode *root)
 
     (void) qm__xml_add_with(root, "target", "dev", target, NULL);
     s = qm__xml_disk(root);
-    s->chain_xml = describe(s, root);
+    s->chain_xml = describe(root);
     return s;
-}
-
-/* @from: a <disk>, which has its format in <driver>, or a <mirror>. */
-static void
-copy_layer(xmlNode *to, const char *format_as, xmlNode *from,
-           const char *format_in)
-{
-    g_autofree char *type = qm__walk_get(from, "type");
-    g_autofree char *format = qm__xml_get(from, format_in, "type");
-
-    qm__xml_set(to, "type", type != NULL ? type : "file");
-    qm__xml_set(qm__xml_add(to, format_as), "type",
-                format != NULL ? format : "raw");
-    qm__xml_copy(to, qm__xml_child(from, "source"));
-    qm__xml_copy(to, qm__xml_child(from, "backingStore"));
 }
 
 qm_disk *

@@ -125,15 +125,6 @@ look(const uint8_t *vm_uuid, GBytes *packed, qm_chunk *ret, GError **error)
 }
 
 bool
-qm__pack_is_encrypted(const uint8_t *vm_uuid, GBytes *packed)
-{
-    qm_chunk chunk;
-
-    return look(vm_uuid, packed, &chunk, NULL) &&
-           chunk.cipher != QM_CIPHER_NONE;
-}
-
-bool
 qm__unpack(const qm_image_key *key, const uint8_t *vm_uuid, uint32_t kind,
            GBytes *packed, size_t most, GBytes **ret, GError **error)
 {

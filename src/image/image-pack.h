@@ -17,7 +17,5 @@ bool qm__pack(const qm_image_key *key, const uint8_t *vm_uuid, uint32_t kind,
  * before there was one.  CORRUPT, MISMATCH, FORMAT. */
 bool qm__unpack(const qm_image_key *key, const uint8_t *vm_uuid, uint32_t kind,
                 GBytes *packed, size_t most, GBytes **ret, GError **error);
-/* Can it be read by who has @key?  false: it is CORRUPT, or needs another. */
-bool qm__pack_is_encrypted(const uint8_t *vm_uuid, GBytes *packed);
 
 #endif

@@ -21,15 +21,14 @@ run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         return false;
     list = g_string_new(NULL);
     for (int i = 0; i < n; i++) {
-        char text[UUID_STR_LEN];
         virDomainInfo info;
         uuid_t uuid;
 
         /* One that fails has just ended. */
         if (virDomainGetUUID(domains[i], uuid) == 0 && !qm__is_scratch(uuid) &&
             virDomainGetInfo(domains[i], &info) == 0) {
-            uuid_unparse_lower(uuid, text);
-            g_string_append_printf(list, "%s %lu\n", text, info.memory / 1024);
+            g_string_append_printf(list, "%s %lu\n", QM_UUID_TEXT(uuid),
+                                   info.memory / 1024);
         }
         (void) virDomainFree(domains[i]); /* only a handle */
     }

@@ -125,10 +125,8 @@ qm__health_write(const uint8_t *uuid, const qm_health *h, GError **error)
 void
 qm__health_record_reset(const uint8_t *uuid)
 {
-    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", qm__now());
-
     /* It fails for a domain that quickmig has never run here. */
-    (void) qm__note_write(uuid, RESET_NOTE, text, NULL);
+    (void) qm__note_stamp(uuid, RESET_NOTE, NULL);
 }
 
 int64_t

@@ -207,11 +207,10 @@ qm__vm_has_process(const uint8_t *uuid, bool *ret, GError **error)
 int64_t
 qm__vm_started(const uint8_t *uuid)
 {
-    char text[UUID_STR_LEN], number[16];
+    char number[16];
     pid_t pid;
 
-    uuid_unparse_lower(uuid, text);
-    if (!qm__vm_process(text, &pid, NULL) || pid == 0)
+    if (!qm__vm_process(QM_UUID_TEXT(uuid), &pid, NULL) || pid == 0)
         return 0;
     g_snprintf(number, sizeof number, "%d", (int) pid);
     return g_get_real_time() - (qm__boottime() - started(number));

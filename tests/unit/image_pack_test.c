@@ -52,7 +52,6 @@ large_flash_fits(void **state)
 
     CHECK_OK(qm__pack(NULL, vm, 1, data, &packed, &err));
     assert_true(g_bytes_get_size(packed) < QM_PART_NVRAM_MAX - 64);
-    assert_false(qm__pack_is_encrypted(vm, packed));
     check(NULL, packed, data);
 }
 
@@ -67,7 +66,6 @@ who_has_the_secret_reads_it(void **state)
     GBytes *back = NULL;
 
     CHECK_OK(qm__pack(ours, vm, 1, data, &packed, &err));
-    assert_true(qm__pack_is_encrypted(vm, packed));
     check(ours, packed, data);
     CHECK_FAILS(qm__unpack(NULL, vm, 1, packed, MOST, &back, &err),
                 QM_ERROR_KEY);

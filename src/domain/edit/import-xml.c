@@ -3,8 +3,8 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/strv.h"
 #include "import-xml.h"
-#include "relocate.h"
 #include "domain/domxml-internal.h"
 
 #define KIB 1024
@@ -85,7 +85,7 @@ fit_interface(xmlNode *interface, const qm_import_host *here)
     for (size_t i = 0; source != NULL && i < G_N_ELEMENTS(kinds); i++) {
         g_autofree char *name = qm__walk_get(source, kinds[i]);
         const char *with =
-            name != NULL ? qm__network_renamed(here->map, name) : NULL;
+            name != NULL ? qm__strv_value((GStrv) here->map, name) : NULL;
         const char *kind;
 
         if (with == NULL || strcmp(with, name) == 0)

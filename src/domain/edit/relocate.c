@@ -112,36 +112,16 @@ qm__start_block(char **xml, bool blocked)
     store(doc, xml);
 }
 
-const char *
-qm__network_renamed(const char *const *networks, const char *name)
-{
-    size_t length = strlen(name);
-
-    for (size_t i = 0; networks != NULL && networks[i] != NULL; i++)
-        if (strncmp(networks[i], name, length) == 0 &&
-            networks[i][length] == '=')
-            return networks[i] + length + 1;
-    return name;
-}
-
 bool
 qm__networks_rename(const char *xml, const char *const *networks,
                     char **ret_xml, GError **error)
 {
-    static const char *const kinds[] = {"network", "bridge", "dev"};
     g_autoptr(xmlDoc) doc = NULL;
 
     if (!qm__walk_parse(xml, "the VM's XML", &doc, error))
         return false;
-    for (xmlNode *n = qm__xml_device(doc, "interface"); n != NULL;
-         n = qm__xml_next(n))
-        for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
-            g_autofree char *name = qm__xml_get(n, "source", kinds[i]);
-
-            if (name != NULL)
-                qm__xml_set(qm__xml_child(n, "source"), kinds[i],
-                            qm__network_renamed(networks, name));
-        }
+    qm__xml_rename(xmlDocGetRootElement(doc), QM_XML_NETWORKS,
+                   (GStrv) networks);
     *ret_xml = qm__walk_text(doc, xmlDocGetRootElement(doc));
     return true;
 }

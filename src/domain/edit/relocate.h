@@ -27,9 +27,7 @@ bool qm__start_is_blocked(const char *xml);
 /* Adds or removes that element.  @xml must be well-formed. */
 void qm__start_block(char **xml, bool blocked);
 
-/* What @networks ("OLD=NEW"; may be NULL) makes of @name; never NULL. */
-const char *qm__network_renamed(const char *const *networks, const char *name);
-/* The same for all interfaces of a domain.  CORRUPT. */
+/* Applies @networks ("OLD=NEW"; may be NULL) to all interfaces.  CORRUPT. */
 bool qm__networks_rename(const char *xml, const char *const *networks,
                          char **ret_xml, GError **error);
 

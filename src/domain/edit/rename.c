@@ -58,10 +58,7 @@ qm__domain_rename(const char *xml, GStrv networks, GStrv storage)
     g_autoptr(GPtrArray) paths =
         qm__xml_select(root, ".//@file | .//@path | .//@dir | os/*/text()");
 
-    qm__xml_rename(root,
-                   "devices/interface/source/@*[name()='bridge' or "
-                   "name()='network' or name()='dev']",
-                   networks);
+    qm__xml_rename(root, QM_XML_NETWORKS, networks);
     QM_EACH_IN (xmlNode, node, paths) {
         g_autofree char *old = qm__walk_content(node), *new = NULL;
         const char *rest, *dir = qm__storage_renamed(storage, old, &rest);
