@@ -87,7 +87,8 @@ open_syslog(void)
 void
 qm__log_init(const char *program, gboolean to_stderr)
 {
-    g_mutex_lock(&sinks.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&sinks.lock);
+
     g_free(sinks.program);
     sinks.program = g_strdup(program);
     sinks.to_stderr = to_stderr;
@@ -95,7 +96,6 @@ qm__log_init(const char *program, gboolean to_stderr)
         open_file();
     if (sinks.syslog < 0)
         open_syslog();
-    g_mutex_unlock(&sinks.lock);
 }
 
 int
@@ -107,12 +107,12 @@ qm__log_fd(void)
 void
 qm__log_set_context(const char *vm, const char *node)
 {
-    g_mutex_lock(&sinks.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&sinks.lock);
+
     g_free(sinks.vm);
     g_free(sinks.node);
     sinks.vm = vm != NULL ? qm__one_line(g_strdup(vm)) : NULL;
     sinks.node = node != NULL ? qm__one_line(g_strdup(node)) : NULL;
-    g_mutex_unlock(&sinks.lock);
 }
 
 void

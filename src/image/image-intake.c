@@ -225,8 +225,8 @@ static qm_parcel *
 get_turn(qm_intake *in)
 {
     qm_parcel *p = NULL;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
 
-    g_mutex_lock(&in->crew.lock);
     while (!in->crew.ends && !in->ended &&
            (in->taking || in->held || !has_free(in)))
         g_cond_wait(&in->crew.changed, &in->crew.lock);
@@ -234,7 +234,6 @@ get_turn(qm_intake *in)
         p = take_free(in);
         in->taking = true;
     }
-    g_mutex_unlock(&in->crew.lock);
     return p;
 }
 
@@ -283,14 +282,14 @@ pass_turn(qm_intake *in, qm_parcel *p, bool empty, taken state, GError *why)
 static void
 deliver(qm_intake *in, qm_parcel *p, GError *why)
 {
-    g_mutex_lock(&in->crew.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
+
     if (why != NULL && in->failed == NULL)
         in->failed = why;
     else
         g_clear_error(&why);
     p->ready = true;
     qm__crew_tell(&in->crew);
-    g_mutex_unlock(&in->crew.lock);
 }
 
 static void *
@@ -345,23 +344,23 @@ qm__intake_end(qm_intake *in)
 void
 qm__intake_allow(qm_intake *in, unsigned parcels, qm_codec compress, int level)
 {
-    g_mutex_lock(&in->crew.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
+
     if (parcels > in->allowed)
         g_cond_broadcast(&in->crew.changed);
     in->allowed = parcels;
     in->compress = compress;
     in->level = level;
-    g_mutex_unlock(&in->crew.lock);
 }
 
 void
 qm__intake_hold(qm_intake *in, bool hold)
 {
-    g_mutex_lock(&in->crew.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
+
     if (in->held && !hold)
         g_cond_broadcast(&in->crew.changed);
     in->held = hold;
-    g_mutex_unlock(&in->crew.lock);
 }
 
 void
@@ -373,12 +372,9 @@ qm__intake_eager(qm_intake *in, bool eager)
 unsigned
 qm__intake_ahead(qm_intake *in)
 {
-    unsigned ahead;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
 
-    g_mutex_lock(&in->crew.lock);
-    ahead = (unsigned) (in->taken - in->given) + in->taking;
-    g_mutex_unlock(&in->crew.lock);
-    return ahead;
+    return (unsigned) (in->taken - in->given) + in->taking;
 }
 
 int
@@ -436,8 +432,8 @@ static bool
 next_of_crew(qm_intake *in, qm_parcel **ret, bool *ret_end, GError **error)
 {
     bool ok;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
 
-    g_mutex_lock(&in->crew.lock);
     ok = in->failed == NULL;
     *ret = ok ? find_next(in) : NULL;
     if (*ret != NULL) {
@@ -449,7 +445,6 @@ next_of_crew(qm_intake *in, qm_parcel **ret, bool *ret_end, GError **error)
         g_propagate_error(error, g_error_copy(in->failed));
     }
     *ret_end = in->ended && in->given == in->taken;
-    g_mutex_unlock(&in->crew.lock);
     return ok;
 }
 
@@ -479,7 +474,7 @@ qm__intake_spare(qm_intake *in)
 void
 qm__intake_return(qm_intake *in, qm_parcel *p)
 {
-    g_mutex_lock(&in->crew.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&in->crew.lock);
+
     put_back(in, p);
-    g_mutex_unlock(&in->crew.lock);
 }

@@ -42,36 +42,33 @@ static qm_delivery *
 get_one(qm_outlet *o, uint64_t *ret_number)
 {
     qm_delivery *d = NULL;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&o->crew.lock);
 
-    g_mutex_lock(&o->crew.lock);
     while (!o->crew.ends && o->failed == NULL && o->begun == o->sent)
         g_cond_wait(&o->crew.changed, &o->crew.lock);
     if (!o->crew.ends && o->failed == NULL) {
         *ret_number = o->begun++;
         d = at(o, *ret_number);
     }
-    g_mutex_unlock(&o->crew.lock);
     return d;
 }
 
 static bool
 get_turn(qm_outlet *o, uint64_t number)
 {
-    bool mine;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&o->crew.lock);
 
-    g_mutex_lock(&o->crew.lock);
     while (!o->crew.ends && o->failed == NULL && o->handed != number)
         g_cond_wait(&o->crew.changed, &o->crew.lock);
-    mine = !o->crew.ends && o->failed == NULL;
-    g_mutex_unlock(&o->crew.lock);
-    return mine;
+    return !o->crew.ends && o->failed == NULL;
 }
 
 /* @why: NULL: it was handed on. */
 static void
 finish(qm_outlet *o, GError *why)
 {
-    g_mutex_lock(&o->crew.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&o->crew.lock);
+
     if (why == NULL)
         o->handed++;
     else if (o->failed == NULL)
@@ -80,7 +77,6 @@ finish(qm_outlet *o, GError *why)
         g_error_free(why);
     qm__crew_tell(&o->crew);
     g_cond_broadcast(&o->crew.changed);
-    g_mutex_unlock(&o->crew.lock);
 }
 
 static bool
@@ -229,10 +225,10 @@ qm__outlet_room(qm_outlet *o)
 void
 qm__outlet_send(qm_outlet *o)
 {
-    g_mutex_lock(&o->crew.lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&o->crew.lock);
+
     o->sent++;
     g_cond_broadcast(&o->crew.changed);
-    g_mutex_unlock(&o->crew.lock);
 }
 
 bool

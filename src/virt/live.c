@@ -47,10 +47,10 @@ struct qm_live {
 static void
 tell(qm_live *live, const char *what, const char *why)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     g_snprintf(live->view.texts[live->view.changes++ % QM_LIVE_TEXTS],
                sizeof live->view.texts[0], "%s: %s", what, why);
-    g_mutex_unlock(&live->mutex);
 }
 
 static void
@@ -215,9 +215,9 @@ suspend(qm_live *live, const char *why)
 static void
 give_up(qm_live *live, const char *why)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->view.given_up = why;
-    g_mutex_unlock(&live->mutex);
 }
 
 static void
@@ -429,79 +429,79 @@ qm__live_free(qm_live *live)
 void
 qm__live_set_room(qm_live *live, uint64_t bytes)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->room = bytes;
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_hold(qm_live *live, bool held)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->held = held;
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_yield(qm_live *live, bool yields)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     if (live->yields && !yields)
         g_cond_signal(&live->changed);
     live->yields = yields;
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_suspend(qm_live *live)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->asked = true;
     g_cond_signal(&live->changed);
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_slow_down(qm_live *live, uint64_t speed)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->slow = speed;
     live->view.slow = true;
     g_cond_signal(&live->changed);
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_limit(qm_live *live, uint64_t max_speed)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->max_speed = max_speed;
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_quiet(qm_live *live, int64_t until)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->quiet_until = until;
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_ended(qm_live *live)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     live->end = true;
     if (live->throttle != NULL)
         qm__throttle_lift(live->throttle);
     g_cond_signal(&live->changed);
-    g_mutex_unlock(&live->mutex);
 }
 
 void
 qm__live_look(qm_live *live, qm_live_view *ret_view)
 {
-    g_mutex_lock(&live->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&live->mutex);
+
     *ret_view = live->view;
-    g_mutex_unlock(&live->mutex);
 }

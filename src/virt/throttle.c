@@ -69,15 +69,12 @@ static unsigned
 sleep_for(qm_throttle *t, int64_t time)
 {
     gint64 until = g_get_monotonic_time() + time;
-    unsigned share;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&t->mutex);
 
-    g_mutex_lock(&t->mutex);
     while (!t->lifted && time > 0 &&
            g_cond_wait_until(&t->changed, &t->mutex, until))
         ;
-    share = t->lifted ? 0 : t->share;
-    g_mutex_unlock(&t->mutex);
-    return share;
+    return t->lifted ? 0 : t->share;
 }
 
 /* Sets errno. */
@@ -170,10 +167,10 @@ qm__throttle_set(qm_throttle *t, unsigned share, GError **error)
 void
 qm__throttle_lift(qm_throttle *t)
 {
-    g_mutex_lock(&t->mutex);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&t->mutex);
+
     t->lifted = true;
     g_cond_broadcast(&t->changed);
-    g_mutex_unlock(&t->mutex);
 }
 
 unsigned

@@ -395,8 +395,8 @@ qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
                         qm_migrate_state *ret)
 {
     int64_t began = qm__now();
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&m->mutex);
 
-    g_mutex_lock(&m->mutex);
     while (!has_changed(m) && !qm__passed(deadline)) {
         bool polling = m->statm >= 0 && m->state.arrived && !m->state.left;
 
@@ -406,7 +406,6 @@ qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
                                      : deadline));
     }
     *ret = m->returned = m->state;
-    g_mutex_unlock(&m->mutex);
 }
 
 /* --- aborting ------------------------------------------------------------ */

@@ -306,8 +306,8 @@ qm__vm_job_wait(qm_vm_job *job, int64_t deadline, GError **error)
 {
     int64_t until = qm__vm_real_time(deadline);
     bool ok = false;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&job->mutex);
 
-    g_mutex_lock(&job->mutex);
     while (!job->done && g_cond_wait_until(&job->ended, &job->mutex, until))
         ;
     if (!job->done)
@@ -318,7 +318,6 @@ qm__vm_job_wait(qm_vm_job *job, int64_t deadline, GError **error)
         g_propagate_error(error, g_error_copy(job->failed));
     else
         ok = true;
-    g_mutex_unlock(&job->mutex);
     return ok;
 }
 

@@ -109,13 +109,10 @@ log_in(const qm_lanes *all)
 static request *
 take(lane *l, bool *ret_ends)
 {
-    request *r;
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&l->all->lock);
 
-    g_mutex_lock(&l->all->lock);
     *ret_ends = l->all->ends;
-    r = *ret_ends ? NULL : g_queue_pop_head(&l->given);
-    g_mutex_unlock(&l->all->lock);
-    return r;
+    return *ret_ends ? NULL : g_queue_pop_head(&l->given);
 }
 
 /* false: it ends, or the session is lost. */
@@ -152,9 +149,9 @@ await(const lane *l, const qm_lun *lun)
 static void
 set_open(lane *l, bool open)
 {
-    g_mutex_lock(&l->all->lock);
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&l->all->lock);
+
     l->open = open;
-    g_mutex_unlock(&l->all->lock);
 }
 
 /* What it was given and has not begun is given back. */
