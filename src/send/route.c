@@ -455,43 +455,51 @@ look_for_media(send_job *job, const char *xml)
     job->media = g_strv_builder_end(missing);
 }
 
-/* What it needs of a host has nothing to do with where its disks are. */
-static bool
-begin_look(const send_job *job, const char *xml, send_looking **ret,
-           GError **error)
-{
-    g_autoptr(GPtrArray) none = g_ptr_array_new();
-    const send_places there = {
-        .disks = none,
-        .there = true,
-        .networks = (const char *const *) job->request->networks};
-    g_autofree char *moved = NULL;
+/* What it needs of a host is checked on a thread, while the rest is. */
+typedef struct {
+    const send_host *host;
+    char *xml;
+    bool running;
+    send_fit fit;
+    GError *error;
+} fit_check;
 
-    if (!send_xml_place(xml, &there, &moved, error))
-        return false;
-    *ret = send_fit_begin(job->there, moved, !job->off, qm__deadline_in(LOOK));
-    return true;
+static void
+clear_fit_check(fit_check *c)
+{
+    g_free(c->xml);
+    send_fit_clear(&c->fit);
+    g_clear_error(&c->error);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(fit_check, clear_fit_check)
+
+static void *
+run_fit_check(void *data)
+{
+    fit_check *c = data;
+
+    (void) send_fit_look(c->host, c->xml, c->running, qm__deadline_in(LOOK),
+                         &c->fit, &c->error);
+    return NULL;
 }
 
-/* @ok: nothing else speaks against it; else it is only waited for. */
+/* Of a check that has ended. */
 static bool
-end_look(send_job *job, send_looking *looking, bool ok, GError **error)
+accept_fit(send_job *job, fit_check *c, GError **error)
 {
-    g_auto(send_fit) fit = {0};
+    const send_fit *fit = &c->fit;
 
-    if (!send_fit_end(looking, &fit, ok ? error : NULL))
-        return false;
-    if (!ok)
-        return false;
-    ok = fit.obstacle == NULL ||
-         qm__refuse(error, "%s cannot run on %s: %s%s", job->note->name,
-                    job->there->name, fit.obstacle,
-                    fit.network ? " (--network OLD=NEW selects another one)"
-                                : "");
-    if (ok && fit.doubt != NULL)
-        remark(job, "%s", fit.doubt);
-    job->rating = fit.rating;
-    return ok;
+    if (c->error != NULL)
+        return qm__propagate(error, &c->error);
+    if (fit->obstacle != NULL)
+        return qm__refuse(
+            error, "%s cannot run on %s: %s%s", job->note->name,
+            job->there->name, fit->obstacle,
+            fit->network ? " (--network OLD=NEW selects another one)" : "");
+    if (fit->doubt != NULL)
+        remark(job, "%s", fit->doubt);
+    job->rating = fit->rating;
+    return true;
 }
 
 /* All but what the other host is like. */
@@ -517,8 +525,16 @@ bool
 send_route(send_job *job, virDomainPtr domain, GError **error)
 {
     g_autofree char *xml = send_domain_xml(job->here, domain, 0, error);
-    send_looking *looking;
+    /* What it needs of a host has nothing to do with where its disks are. */
+    g_autoptr(GPtrArray) none = g_ptr_array_new();
+    const send_places there = {
+        .disks = none,
+        .there = true,
+        .networks = (const char *const *) job->request->networks};
+    g_auto(fit_check) check = {.host = job->there};
+    GThread *thread;
     int state;
+    bool ok;
 
     job->note = send_note_new();
     job->note->from = g_strdup(job->request->from);
@@ -531,7 +547,11 @@ send_route(send_job *job, virDomainPtr domain, GError **error)
     if (virDomainGetState(domain, &state, NULL, 0) < 0)
         return send_failed(job->here, "querying the VM's state", error);
     job->off = state == VIR_DOMAIN_SHUTOFF;
-    return begin_look(job, xml, &looking, error) &&
-           end_look(job, looking, check_route(job, domain, state, xml, error),
-                    error);
+    check.running = !job->off;
+    if (!send_xml_place(xml, &there, &check.xml, error))
+        return false;
+    thread = g_thread_try_new("look", run_fit_check, &check, NULL);
+    ok = check_route(job, domain, state, xml, error);
+    (void) (thread != NULL ? g_thread_join(thread) : run_fit_check(&check));
+    return ok && accept_fit(job, &check, error);
 }

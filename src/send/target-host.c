@@ -114,62 +114,6 @@ send_fit_look(const send_host *host, const char *xml, bool running,
     return true;
 }
 
-/* --- meanwhile ----------------------------------------------------------- */
-
-struct send_looking {
-    const send_host *host;
-    char *xml;
-    bool running;
-    int64_t deadline;
-    GThread *thread; /* NULL: none could be had */
-    send_fit fit;
-    bool ok;
-    GError *error;
-};
-
-static void *
-run_look(void *data)
-{
-    send_looking *l = data;
-
-    l->ok = send_fit_look(l->host, l->xml, l->running, l->deadline, &l->fit,
-                          &l->error);
-    return NULL;
-}
-
-send_looking *
-send_fit_begin(const send_host *host, const char *xml, bool running,
-               int64_t deadline)
-{
-    send_looking *l = g_new0(send_looking, 1);
-
-    l->host = host;
-    l->xml = g_strdup(xml);
-    l->running = running;
-    l->deadline = deadline;
-    l->thread = g_thread_try_new("look", run_look, l, NULL);
-    return l;
-}
-
-bool
-send_fit_end(send_looking *l, send_fit *ret, GError **error)
-{
-    bool ok;
-
-    if (l->thread != NULL)
-        (void) g_thread_join(l->thread);
-    else
-        (void) run_look(l);
-    ok = l->ok;
-    if (ok)
-        *ret = l->fit;
-    else
-        g_propagate_error(error, l->error);
-    g_free(l->xml);
-    g_free(l);
-    return ok;
-}
-
 /* --- are they one? ------------------------------------------------------- */
 
 static char *

@@ -25,14 +25,6 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(send_fit, send_fit_clear)
 bool send_fit_look(const send_host *host, const char *xml, bool running,
                    int64_t deadline, send_fit *ret, GError **error);
 
-/* The same while others ask, too.  @host outlives it. */
-typedef struct send_looking send_looking;
-send_looking *send_fit_begin(const send_host *host, const char *xml,
-                             bool running, int64_t deadline);
-/* Waits for it, and frees it.  @ret: is owed a send_fit_clear() if it is
- * true. */
-bool send_fit_end(send_looking *looking, send_fit *ret, GError **error);
-
 /* Are they the same libvirt?  false: not as far as they tell. */
 bool send_same_host(const send_host *a, const send_host *b);
 
