@@ -47,8 +47,7 @@ gate_measure(gate *g, bool renew, GError **error)
     g->measuring = g->lun != NULL && !g->lost && !g->doubt &&
                    g->fence_reason == NULL &&
                    qm__lun_measure(g->lun, on_size, g);
-    if (!g->measuring)
-        g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                    "disk %s: its target is unreachable", g->settings->disk);
-    return g->measuring;
+    return g->measuring ||
+           qm__fail(error, QM_ERROR_LOST, "disk %s: its target is unreachable",
+                    g->settings->disk);
 }

@@ -81,11 +81,10 @@ right_check_quorum(int64_t deadline, GError **error)
     if (!qm__cluster_open(within(deadline), &cluster, error) ||
         !qm__cluster_quorate(cluster, &quorate, error))
         return false;
-    if (!quorate)
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
+    return quorate ||
+           qm__fail(error, QM_ERROR_BUSY,
                     "this node has no quorum: waiting for it before the disk "
                     "is reserved again");
-    return quorate;
 }
 
 bool

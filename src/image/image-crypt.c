@@ -348,8 +348,5 @@ qm__image_unseal(const qm_image_cipher *c, const qm_chunk *chunk,
          chunk->image_id == c->image_id && chunk->sequence < UINT32_MAX &&
          decrypt(ctx, chunk, payload, plain);
     EVP_CIPHER_CTX_free(ctx);
-    if (!ok)
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "it fails authentication");
-    return ok;
+    return ok || qm__fail(error, QM_ERROR_CORRUPT, "it fails authentication");
 }

@@ -274,10 +274,9 @@ await_conversion(const importer *m, pid_t pid, GError **error)
     }
     if (!send_go_on(m->ctx, error))
         return false;
-    if (status != 0)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+    return status == 0 ||
+           qm__fail(error, QM_ERROR_IO,
                     "virt-v2v could not convert it: see its messages above");
-    return status == 0;
 }
 
 static bool

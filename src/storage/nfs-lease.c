@@ -285,12 +285,11 @@ session_is_gone(qm_nfs_server *s, nfs4_session session, GError **error)
 
     if (!call(s, (nfs4_request){NFS4_SEQUENCE, {.sequence = first}}, error))
         return false;
-    if (s->reply.status == 0)
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
-            "NFS server %s keeps the lease of a client that has restarted",
-            s->address);
-    return s->reply.status != 0;
+    return s->reply.status != 0 ||
+           qm__fail(
+               error, QM_ERROR_REFUSED,
+               "NFS server %s keeps the lease of a client that has restarted",
+               s->address);
 }
 
 bool

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "base/url.h"
 #include "vault-backend.h"
@@ -49,12 +50,11 @@ check_not_moved(const uint8_t *superblock, GError **error)
     qm_vault_info info;
     g_autofree char *address = qm__forward_in(superblock, &info);
 
-    if (address != NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_UNFORMATTED,
+    return address == NULL ||
+           qm__fail(error, QM_ERROR_UNFORMATTED,
                     "it was moved to %s; if that was interrupted, repeat "
                     "quickmig vault move",
                     address);
-    return address == NULL;
 }
 
 static bool

@@ -14,6 +14,7 @@
 #include "base/each.h"
 #include "handles.h"
 #include "base/bounded.h"
+#include "base/fail.h"
 #include "base/url.h"
 #include "catalog.h"
 #include "virt-open.h"
@@ -324,10 +325,9 @@ query(void *data, GError **error)
     }
     alive = virConnectIsAlive(b->conn) == 1;
     (void) virConnectClose(b->conn);
-    if (!alive)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+    return alive ||
+           qm__fail(error, QM_ERROR_IO,
                     "lost the connection to libvirtd while querying this host");
-    return alive;
 }
 
 bool

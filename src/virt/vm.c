@@ -61,11 +61,10 @@ ask_libvirt(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
         state = VIR_DOMAIN_SHUTOFF;
     }
     *ret_row = qm__state_row(state, reason);
-    if (*ret_row == NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+    return *ret_row != NULL ||
+           qm__fail(error, QM_ERROR_IO,
                     "domain %s: libvirt reports the unknown state %d",
                     vm->uuid_text, state);
-    return *ret_row != NULL;
 }
 
 bool
@@ -400,11 +399,10 @@ qm__vm_destroy(qm_vm *vm, qm_kill_reason reason, int64_t deadline,
                      error) ||
         !wait_gone(vm, deadline - ONE_CALL, deadline, &gone, error))
         return false;
-    if (!gone)
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+    return gone ||
+           qm__fail(error, QM_ERROR_TIMEOUT,
                     "domain %s: was destroyed, but libvirt still lists it",
                     vm->uuid_text);
-    return gone;
 }
 
 /* Only a guest that runs can shut down.  @tries: in a row, to make it. */
@@ -456,9 +454,7 @@ qm__vm_shutdown_while(qm_vm *vm, int64_t deadline,
     }
     if (gone && held) /* what this leaves, the next start takes away */
         (void) qm__vm_call(vm, &op_release, NULL, deadline, NULL, NULL, NULL);
-    if (!gone)
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "domain %s: the guest did not shut down in time",
-                    vm->uuid_text);
-    return gone;
+    return gone || qm__fail(error, QM_ERROR_TIMEOUT,
+                            "domain %s: the guest did not shut down in time",
+                            vm->uuid_text);
 }

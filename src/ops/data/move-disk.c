@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "base/units.h"
 #include "domain/edit/disk-edit.h"
 #include "engine/state/disk-journal.h"
@@ -113,12 +114,11 @@ move(const qm_disk_request *request, qm_local_vm *j, const qm_disk *to,
         g_set_error(&why, QM_ERROR, QM_ERROR_CANCELLED,
                     "cancelled by quickmig cancel, or because the VM stopped");
     }
-    if (!moved)
-        g_set_error(
-            error, QM_ERROR, why != NULL ? why->code : QM_ERROR_IO,
-            "disk %s of %s was not moved: %s", request->disk, j->info.name,
-            why != NULL ? why->message : "the copy was cancelled, or failed");
-    return moved;
+    return moved || qm__fail(error, why != NULL ? why->code : QM_ERROR_IO,
+                             "disk %s of %s was not moved: %s", request->disk,
+                             j->info.name,
+                             why != NULL ? why->message
+                                         : "the copy was cancelled, or failed");
 }
 
 static char *

@@ -3,6 +3,7 @@
 #include "config.h"
 #include "tools.h"
 #include <string.h>
+#include "base/fail.h"
 #include "base/share-files.h"
 #include "base/spawn.h"
 
@@ -122,11 +123,10 @@ qm__need_tool(const char *program, const char *package, GError **error)
 {
     g_autofree char *path = g_find_program_in_path(program);
 
-    if (path == NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+    return path != NULL ||
+           qm__fail(error, QM_ERROR_NOT_FOUND,
                     "%s is missing on %s: install %s on every node", program,
                     g_get_host_name(), package);
-    return path != NULL;
 }
 
 bool

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <dlfcn.h>
+#include "base/fail.h"
 #include "ceph-library.h"
 
 typedef struct {
@@ -29,12 +30,11 @@ load(const char *file, const symbol *symbols, size_t n, void *table,
         G_STRUCT_MEMBER(void *, table, symbols[i].offset) = function;
         ok = function != NULL;
     }
-    if (!ok)
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+    return ok ||
+           qm__fail(error, QM_ERROR_UNSUPPORTED,
                     "cannot load Ceph's client library (%s): install librbd1, "
                     "version 16 or later",
                     dlerror());
-    return ok;
 }
 
 static void *

@@ -300,10 +300,8 @@ qm__lun_check_params(const qm_lun_params *p, const char *initiator,
                  strlen(p->chap_secret) > STRING_MAX))) {
         bad = "a name or the CHAP secret is longer than 255 bytes";
     }
-    if (bad != NULL)
-        g_set_error(error, QM_ERROR, code, "login to iSCSI target %s: %s",
-                    p->url != NULL ? p->url->text : "?", bad);
-    return bad == NULL;
+    return bad == NULL || qm__fail(error, code, "login to iSCSI target %s: %s",
+                                   p->url != NULL ? p->url->text : "?", bad);
 }
 
 bool

@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/fd.h"
 #include "base/fs-cache.h"
 #include "base/timeouts.h"
@@ -354,10 +355,8 @@ start_threads(const qm_dir *dir, image_file *f, GError **error)
     if (f->wake < 0)
         return qm__share_failed(dir->io, "opening", f->name, error);
     f->threads = g_thread_pool_new(run_in_thread, f, THREADS, TRUE, &why);
-    if (why != NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "opening %s: %s", f->name,
-                    why->message);
-    return why == NULL;
+    return why == NULL || qm__fail(error, QM_ERROR_IO, "opening %s: %s",
+                                   f->name, why->message);
 }
 
 bool
