@@ -28,9 +28,8 @@ store(const char *name, GHashTable *reasons, int64_t deadline, GError **error)
     g_autoptr(qm_draft) draft = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(deadline, &cib, error))
+    if (!qm__draft_load(deadline, &cib, &draft, error))
         return false;
-    draft = qm__draft_new(cib);
     QM_EACH (r, cib->primitives) {
         g_autofree char *value = NULL;
         void *reason;
@@ -40,7 +39,7 @@ store(const char *name, GHashTable *reasons, int64_t deadline, GError **error)
         value = reason != NULL ? value_of(reason) : NULL;
         qm__draft_set_meta(draft, r->id, name, value);
     }
-    return !qm__draft_changed(draft) || qm__draft_commit(draft, error);
+    return qm__draft_commit(draft, error);
 }
 
 bool

@@ -76,13 +76,11 @@ qm__settings_expect(const qm_op_context *ctx, const uint8_t *uuid,
 {
     g_autofree char *mark = mark_of(uuid);
     g_autoptr(qm_draft) draft = NULL;
-    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__draft_load(qm__op_deadline(ctx), NULL, &draft, error))
         return false;
-    draft = qm__draft_new(cib);
     qm__draft_set_property(draft, MARKS, mark, "true");
-    return !qm__draft_changed(draft) || qm__draft_commit(draft, error);
+    return qm__draft_commit(draft, error);
 }
 
 bool
@@ -130,13 +128,12 @@ qm__settings_restore(const qm_op_context *ctx, const uint8_t *uuid,
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_rsc *vm;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__draft_load(qm__op_deadline(ctx), &cib, &draft, error))
         return false;
     vm = qm__cib_primitive(cib, resource);
     if (vm == NULL || !qm__cib_is_stopped(cib, vm))
         return qm__refuse(error, "%s must be stopped to get its parameters",
                           resource);
-    draft = qm__draft_new(cib);
     qm__draft_set_property(draft, MARKS, mark, NULL);
     if (xml != NULL)
         qm__settings_apply(draft, xml, vm);

@@ -82,7 +82,7 @@ qm__op_schedule_set(const qm_op_context *ctx, GStrv settings, bool dry_run,
         return qm__fail_usage(error, "%s", why->message);
     if (!need_directory(s.directory, error) ||
         !need_directory(s.scratch, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        !qm__draft_load(qm__op_deadline(ctx), &cib, &draft, error))
         return false;
     if (settings != NULL) {
         g_autofree char *since = valid_since(cib, &s);
@@ -90,8 +90,7 @@ qm__op_schedule_set(const qm_op_context *ctx, GStrv settings, bool dry_run,
         stored = g_environ_setenv(g_strdupv(settings), "since", since, TRUE);
         warn_of_gaps(ctx, cib, &s);
     }
-    draft = qm__draft_new(cib);
     qm__backup_schedule_put(draft, stored);
     *ret_changed = qm__draft_changed(draft);
-    return dry_run || !*ret_changed || qm__draft_commit(draft, error);
+    return dry_run || qm__draft_commit(draft, error);
 }

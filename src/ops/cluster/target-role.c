@@ -21,12 +21,9 @@ read_resource(const qm_op_context *ctx, const char *resource, qm_draft **ret,
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
-        return false;
-    if (qm__cib_primitive(cib, resource) == NULL)
-        return qm__refuse(error, "%s is not a resource any more", resource);
-    *ret = qm__draft_new(cib);
-    return true;
+    return qm__draft_load(qm__op_deadline(ctx), &cib, ret, error) &&
+           (qm__cib_primitive(cib, resource) != NULL ||
+            qm__refuse(error, "%s is not a resource any more", resource));
 }
 
 static const char *

@@ -117,11 +117,10 @@ set_maintenance(const qm_op_context *ctx, const char *id, GError **error)
     g_autoptr(qm_draft) d = NULL;
     const qm_cib_rsc *r;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__draft_load(qm__op_deadline(ctx), &cib, &d, error))
         return false;
     if ((r = qm__cib_primitive(cib, id)) == NULL || r->vm)
         return qm__resource_set(id, true, "maintenance", "true", error);
-    d = qm__draft_new(cib);
     qm__temporary_delay_shutdowns(d, cib, id);
     qm__draft_set_meta(d, id, "maintenance", "true");
     return qm__draft_commit(d, error);
@@ -199,10 +198,9 @@ shield_others(const qm_op_context *ctx, const char *id, GError **error)
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__draft_load(qm__op_deadline(ctx), &cib, &d, error))
         return false;
     effects = effects_of_probe(cib, id);
-    d = qm__draft_new(cib);
     QM_EACH (r, cib->primitives)
         if (!qm__same(r->id, id) &&
             (effects == NULL || qm__effects_last(effects, r->id) != NULL))

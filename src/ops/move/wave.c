@@ -187,8 +187,7 @@ try_commit(qm_waves *w, GPtrArray *wave, GError **error)
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    qm__read_cache_flush();
-    if (!qm__cib_load(qm__deadline_in(CALL), &cib, error))
+    if (!qm__draft_load(qm__deadline_in(CALL), &cib, &d, error))
         return false;
     forget_replaced(w, cib);
     released = list_releasable(w);
@@ -196,7 +195,6 @@ try_commit(qm_waves *w, GPtrArray *wave, GError **error)
         return false;
     if (qm__op_cancelled(w->ctx))
         return qm__fail(error, QM_ERROR_CANCELLED, "interrupted");
-    d = qm__draft_new(cib);
     QM_EACH_IN (const char, id, released)
         qm__draft_release(d, id);
     QM_EACH_IN (qm_mover, v, wave) {

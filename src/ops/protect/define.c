@@ -258,14 +258,13 @@ complete_once(definition *d, unsigned flags, GError **error)
     g_autoptr(qm_draft) draft = NULL;
     g_autofree char *added = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(&d->ctx), &cib, error))
+    if (!qm__draft_load(qm__op_deadline(&d->ctx), &cib, &draft, error))
         return false;
     plan.daemon &= !g_hash_table_contains(cib->ids, plan.clone);
     if (qm__cib_property(cib, "load-threshold") != NULL)
         plan.properties = NULL;
     if (utilization_fits(cib, &plan, flags))
         flags |= QM_COMPLETE_UTILIZATION;
-    draft = qm__draft_new(cib);
     added = qm__vm_complete(draft, cib, &plan, flags);
     if (added != NULL && !qm__draft_commit(draft, error))
         return false;

@@ -334,13 +334,10 @@ qm__protect_roll_back(protection *p, GError *why, GError **error)
 static bool
 replace_resource(const protection *p, GError **error)
 {
-    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
-        return false;
-    d = qm__draft_new(cib);
-    return qm__vd_replace(d, p->plan, error) && qm__draft_commit(d, error);
+    return qm__draft_load(qm__op_deadline(p->ctx), NULL, &d, error) &&
+           qm__vd_replace(d, p->plan, error) && qm__draft_commit(d, error);
 }
 
 /* VirtualDomain would boot a guest whose memory is in its vault. */

@@ -100,13 +100,11 @@ remove_resource(const qm_op_context *ctx, const char *id, GStrv constraints,
                 qm_power_request power, GError **error)
 {
     g_auto(qm_power_result) off = {0};
-    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
     if (!qm__op_power(ctx, &power, &off, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        !qm__draft_load(qm__op_deadline(ctx), NULL, &d, error))
         return false;
-    d = qm__draft_new(cib);
     qm__vd_forget(d, id);
     return qm__draft_commit(d, error) &&
            qm__resource_delete(id, constraints, error);

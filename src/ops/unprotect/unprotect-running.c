@@ -63,9 +63,8 @@ restore_resource(const removal *l, GError **error)
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(l->ctx), &cib, error))
+    if (!qm__draft_load(qm__op_deadline(l->ctx), &cib, &d, error))
         return false;
-    d = qm__draft_new(cib);
     if (!qm__vd_restore(d, l->target->resource, error))
         return false;
     qm__temporary_delay_shutdowns(d, cib, l->target->resource);

@@ -330,13 +330,12 @@ qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
     g_autoptr(qm_cib) cib = NULL, edited = NULL;
 
     if (!qm__vm_ref_find_resource(ctx, request->vm, &ref, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        !qm__draft_load(qm__op_deadline(ctx), &cib, &d, error))
         return false;
     c.resource = ref->resource;
     if (!check_request(ctx, cib, &c, error))
         return false;
     c.cib = cib;
-    d = qm__draft_new(cib);
     edit(d, &c);
     edited = qm__draft_model(d);
     read_policy(cib, c.resource, &before);

@@ -166,9 +166,8 @@ plan(setter *s, GError **error)
     qm_set_result *r = s->result;
     g_autofree char *edited = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(s->ctx), &s->cib, error))
+    if (!qm__draft_load(qm__op_deadline(s->ctx), &s->cib, &s->draft, error))
         return false;
-    s->draft = qm__draft_new(s->cib);
     if (!edit(s, s->draft, error))
         return false;
     edited = qm__draft_text(s->draft);

@@ -6,6 +6,7 @@
 #include "pacemaker/model/arena.h"
 #include "pacemaker/patch.h"
 #include "elements.h"
+#include "pacemaker/cib.h"
 
 /* A move's constraint has crm_resource's id, so that --clear removes it.  The
  * sign means nothing to Pacemaker, and tells it from an administrator's. */
@@ -27,6 +28,20 @@ qm__draft_new(const qm_cib *cib)
     text = qm__draft_text(d);
     d->before = g_ref_string_new(text);
     return d;
+}
+
+bool
+qm__draft_load(int64_t deadline, qm_cib **ret_cib, qm_draft **ret,
+               GError **error)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cib_load(deadline, &cib, error))
+        return false;
+    *ret = qm__draft_new(cib);
+    if (ret_cib != NULL)
+        *ret_cib = g_steal_pointer(&cib);
+    return true;
 }
 
 qm_draft *

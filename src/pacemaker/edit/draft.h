@@ -18,6 +18,10 @@
 typedef struct qm_draft qm_draft;
 
 qm_draft *qm__draft_new(const qm_cib *cib);
+/* A draft of the CIB as it is now, for a change that depends on it.  @ret_cib
+ * may be NULL. */
+bool qm__draft_load(int64_t deadline, qm_cib **ret_cib, qm_draft **ret,
+                    GError **error);
 qm_draft *qm__draft_copy(const qm_draft *d);
 void qm__draft_free(qm_draft *d);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_draft, qm__draft_free)

@@ -52,13 +52,12 @@ need_stop_op(qm_draft *d, const qm_cib_op *op, const char *resource)
 }
 
 static bool
-add_hold(const qm_cib *cib, const char *resource, const char *id,
+add_hold(const qm_cib *cib, qm_draft *d, const char *resource, const char *id,
          GError **error)
 {
     const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
     const qm_cib_op *op = r != NULL ? qm__rsc_op(r, "stop") : NULL;
     g_autofree char *pair_id = g_strconcat(id, "-on-fail", NULL);
-    g_autoptr(qm_draft) d = qm__draft_new(cib);
     const char *policy = NULL;
     xmlNode *set;
 
@@ -93,10 +92,11 @@ qm__stop_hold_set(const char *resource, const qm_node *node, int64_t deadline,
 {
     g_autofree char *id = hold_id(resource, node->id);
     g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
 
-    return qm__cib_load(deadline, &cib, error) &&
+    return qm__draft_load(deadline, &cib, &d, error) &&
            (qm__stop_hold_exists(cib, resource, node) ||
-            add_hold(cib, resource, id, error));
+            add_hold(cib, d, resource, id, error));
 }
 
 bool

@@ -133,16 +133,9 @@ prepare(const char *resource, unsigned what, const char *node, int64_t deadline,
 {
     g_autofree char *until =
         time_in(what & QM_TEMPORARY_BRIEF ? BRIEF_S : LASTS_S);
-    g_autoptr(qm_cib) cib = NULL;
-    g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(deadline, &cib, error))
-        return false;
-    d = qm__draft_new(cib);
-    if (!qm__temporary_edit(d, resource, what, node, until, error))
-        return false;
-    *ret = g_steal_pointer(&d);
-    return true;
+    return qm__draft_load(deadline, NULL, ret, error) &&
+           qm__temporary_edit(*ret, resource, what, node, until, error);
 }
 
 bool

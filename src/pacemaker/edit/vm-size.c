@@ -141,9 +141,8 @@ qm__size_follow(const char *resource, qm_vm_size from, qm_vm_size to,
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(deadline, &cib, error))
+    if (!qm__draft_load(deadline, &cib, &d, error))
         return false;
-    d = qm__draft_new(cib);
     if (!qm__size_edit(d, resource, from, to))
         return true;
     return (!qm__cib_counts_capacity(cib) ||
