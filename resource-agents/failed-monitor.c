@@ -28,7 +28,7 @@ report_if_forgotten(const qm_agent *a, const qm_local *note)
     qm_failure_report failure = {.resource = a->resource};
 
     if (!qm__cluster_open(deadline, &cluster, NULL) ||
-        !qm__cib_load(deadline, &cib, NULL))
+        !qm__cib_snapshot(deadline, &cib, NULL))
         return; /* the next monitor asks again */
     failure.node = qm__cluster_self(cluster)->name;
     if (!qm__failure_is_forgotten(cib, a->resource, failure.node))

@@ -139,7 +139,7 @@ cli_schedule_show(const cli_options *o, cli_output *out, GError **error)
     g_auto(GStrv) settings = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(&o->op), &cib, error))
+    if (!qm__op_cib(&o->op, &cib, error))
         return false;
     settings = qm__backup_schedule_get(cib);
     return print(settings, out, error);

@@ -18,7 +18,6 @@
 
 typedef struct {
     const qm_op_context *ctx;
-    qm_cib *cib; /* NULL: not loaded */
     bool unreadable;
 } resolver;
 
@@ -32,45 +31,36 @@ replace(char **name, const char *canonical)
 }
 
 static bool
-resolve_node(resolver *r, char **name, GError **error)
+resolve_node(const resolver *r, char **name, GError **error)
 {
-    const qm_cib_node *node;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (r->cib == NULL &&
-        !qm__cib_load(qm__op_deadline(r->ctx), &r->cib, error))
+    if (!qm__op_cib(r->ctx, &cib, error))
         return qm__fail_prefixed(error, "cannot look up node %s: ", *name);
-    node = qm__cib_node(r->cib, *name);
-    if (node != NULL)
-        replace(name, node->name);
+    if (qm__cib_node(cib, *name) != NULL)
+        replace(name, qm__cib_node(cib, *name)->name);
     return true;
 }
 
-static bool
-has_cib(resolver *r)
-{
-    if (r->cib == NULL && !r->unreadable)
-        r->unreadable = !qm__cib_load(
-            MIN(qm__op_deadline(r->ctx), qm__deadline_in(VM_WAIT)), &r->cib,
-            NULL);
-    return r->cib != NULL;
-}
-
-static bool
-is_resource(const resolver *r, const char *name)
-{
-    const qm_cib_rsc *primitive = qm__cib_primitive(r->cib, name);
-
-    return primitive != NULL && primitive->vm;
-}
-
-/* A vault's address stays: it also works without the cluster. */
+/* A vault's address stays: it also works without the cluster.  @or_node: it may
+ * name a node instead. */
 static void
-resolve_vm(resolver *r, char **name)
+resolve_vm(resolver *r, char **name, bool or_node)
 {
     g_autoptr(qm_vm_ref) ref = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *primitive;
 
-    if (!qm__is_address(*name) && has_cib(r) && !is_resource(r, *name) &&
-        qm__vm_ref_find(r->ctx, *name, &ref, NULL))
+    if (qm__is_address(*name) || r->unreadable)
+        return;
+    r->unreadable = !qm__cib_snapshot(
+        MIN(qm__op_deadline(r->ctx), qm__deadline_in(VM_WAIT)), &cib, NULL);
+    if (r->unreadable ||
+        ((primitive = qm__cib_primitive(cib, *name)) != NULL && primitive->vm))
+        return;
+    if (or_node && qm__cib_node(cib, *name) != NULL)
+        replace(name, qm__cib_node(cib, *name)->name);
+    else if (qm__vm_ref_find(r->ctx, *name, &ref, NULL))
         replace(name, ref->resource);
 }
 
@@ -85,7 +75,7 @@ resolve(resolver *r, const char *placeholder, char **name, GError **error)
     if (*name == NULL || **name == '\0')
         return true;
     if (strcmp(kind, "VM") == 0)
-        resolve_vm(r, name);
+        resolve_vm(r, name, false);
     return strcmp(kind, "NODE") != 0 || resolve_node(r, name, error);
 }
 
@@ -133,27 +123,16 @@ resolve_all(resolver *r, const cli_command *command, cli_options *o,
 bool
 cli_resolve_names(const cli_command *command, cli_options *o, GError **error)
 {
-    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
-    resolver r = {.ctx = &o->op};
-    bool ok = has_own_names(command, o) || resolve_all(&r, command, o, error);
-
-    qm__cib_unref(r.cib);
-    return ok;
+    return has_own_names(command, o) ||
+           resolve_all(&(resolver){.ctx = &o->op}, command, o, error);
 }
 
 char *
 cli_canonical_name(const qm_op_context *ctx, const char *name)
 {
-    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
-    resolver r = {.ctx = ctx};
     char *canonical = g_strdup(name);
 
-    if (has_cib(&r) && !is_resource(&r, name) &&
-        qm__cib_node(r.cib, name) != NULL)
-        replace(&canonical, qm__cib_node(r.cib, name)->name);
-    else
-        resolve_vm(&r, &canonical);
-    qm__cib_unref(r.cib);
+    resolve_vm(&(resolver){.ctx = ctx}, &canonical, true);
     return canonical;
 }
 

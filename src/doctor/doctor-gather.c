@@ -31,7 +31,7 @@
 static bool
 ask_cluster(const qm_op_context *ctx, cli_patient *p, GError **error)
 {
-    if (qm__cib_load(qm__op_deadline(ctx), &p->cib, error) &&
+    if (qm__op_cib(ctx, &p->cib, error) &&
         qm__status_load(qm__op_deadline(ctx), &p->monitor, error))
         return true;
     g_clear_pointer(&p->cib, qm__cib_unref);

@@ -7,6 +7,7 @@
 #include "base/timeouts.h"
 #include "op.h"
 #include "registry.h"
+#include "pacemaker/cib.h"
 
 GQuark
 qm__usage_quark(void)
@@ -32,6 +33,12 @@ int64_t
 qm__op_move_deadline(const qm_op_context *ctx)
 {
     return qm__deadline_in(ctx->move_timeout * QM_S);
+}
+
+bool
+qm__op_cib(const qm_op_context *ctx, qm_cib **ret, GError **error)
+{
+    return qm__cib_snapshot(qm__op_deadline(ctx), ret, error);
 }
 
 static void report(const qm_op_context *ctx, qm_op_event event,
@@ -74,6 +81,7 @@ qm__op_confirm(const qm_op_context *ctx, const char *question)
 {
     if (callbacks(ctx)->confirm == NULL)
         return QM_ANSWER_NOBODY;
+    qm__read_cache_flush();
     return callbacks(ctx)->confirm(ctx->opaque, question);
 }
 

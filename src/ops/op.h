@@ -18,6 +18,7 @@
 #include "base/each.h"
 #include "base/fail.h"
 #include "base/refuse.h"
+#include "pacemaker/model/cib-model.h"
 
 /* The request itself is wrong: the CLI exits with 2. */
 #define QM_USAGE_ERROR (qm__usage_quark())
@@ -76,6 +77,8 @@ typedef struct {
 int64_t qm__op_deadline(const qm_op_context *ctx);
 /* The same for a wait for a VM.  Requires a move_timeout. */
 int64_t qm__op_move_deadline(const qm_op_context *ctx);
+/* The CIB that all of an operation's lookups share: see qm__cib_snapshot(). */
+bool qm__op_cib(const qm_op_context *ctx, qm_cib **ret, GError **error);
 
 void qm__op_progress(const qm_op_context *ctx, const char *format, ...)
     G_GNUC_PRINTF(2, 3);

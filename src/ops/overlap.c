@@ -10,6 +10,7 @@
 #include "base/timeouts.h"
 #include "events/event-log.h"
 #include "overlap.h"
+#include "pacemaker/read-cache.h"
 
 #define POLL (100 * QM_MS)
 /* Until another node's operation is known to have ended. */
@@ -122,6 +123,7 @@ qm__op_admit(const char *name, const char *subject, GError **error)
                             "%s is in progress: see quickmig jobs, and repeat "
                             "%s afterwards",
                             text, name);
+        qm__read_cache_flush();
     }
 }
 

@@ -13,18 +13,21 @@
 bool
 qm__cib_load(int64_t deadline, qm_cib **ret, GError **error)
 {
-    qm_cib *cib = qm__read_cache_get("cib");
     g_autofree char *text = NULL;
 
-    if (cib == NULL) {
-        if (!qm__cib_query(deadline, &text, error) ||
-            !qm__cib_parse(text, &cib, error))
-            return false;
-        qm__read_cache_put("cib", cib, (GBoxedCopyFunc) qm__cib_ref,
-                           (GDestroyNotify) qm__cib_unref);
-    }
-    *ret = cib;
+    if (!qm__cib_query(deadline, &text, error) ||
+        !qm__cib_parse(text, ret, error))
+        return false;
+    qm__read_cache_put("cib", *ret, (GBoxedCopyFunc) qm__cib_ref,
+                       (GDestroyNotify) qm__cib_unref);
     return true;
+}
+
+bool
+qm__cib_snapshot(int64_t deadline, qm_cib **ret, GError **error)
+{
+    *ret = qm__read_cache_get("cib");
+    return *ret != NULL || qm__cib_load(deadline, ret, error);
 }
 
 /* @condition: an XPath predicate for primitives and templates. */
@@ -140,9 +143,10 @@ bool
 qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
 {
     const char *key = brief ? "brief status" : "status";
-    g_autofree char *xml = qm__read_cache_get(key), *stamp = NULL;
+    g_autofree char *xml = NULL, *stamp = NULL;
 
-    if (xml == NULL) {
+    qm__read_cache_renew();
+    if ((xml = qm__read_cache_get(key)) == NULL) {
         stamp = qm__status_cache_stamp(deadline);
         xml = qm__status_cache_get(brief, stamp);
         if (xml == NULL) {

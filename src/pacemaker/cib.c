@@ -62,6 +62,7 @@ qm__cib_query(int64_t deadline, char **ret_xml, GError **error)
 {
     static const char *const request[] = {"query", NULL};
 
+    qm__read_cache_flush();
     return qm__library_call(request, NULL, "read the cluster's configuration",
                             deadline, ret_xml, error);
 }
@@ -78,7 +79,7 @@ qm__cluster_given(const char *node, int64_t deadline, qm_cib **ret_cib,
             return false;
         node = qm__cluster_self(cluster)->name;
     }
-    if (!qm__cib_load(deadline, &cib, error) ||
+    if (!qm__cib_snapshot(deadline, &cib, error) ||
         !qm__given_of(cib, node, deadline, ret, error))
         return false;
     if (ret_cib != NULL)
@@ -93,6 +94,7 @@ qm__cluster_resources(const char *node, int64_t deadline, GPtrArray **ret,
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
+    qm__read_cache_renew();
     if (!qm__cluster_given(node, deadline, &cib, &given, error))
         return false;
     *ret = qm__cib_vms(cib, given);
@@ -112,6 +114,7 @@ qm__resource_environment(const char *resource, int64_t deadline, GStrv *ret,
     *ret = literal != NULL ? qm__given_environment(literal, resource) : NULL;
     if (*ret != NULL || part->primitives == NULL)
         return true;
+    qm__read_cache_renew();
     if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
         return false;
     *ret = qm__given_environment(given, resource);

@@ -155,9 +155,10 @@ qm__cluster_get_told(const char *name, int64_t deadline, GHashTable **ret_hosts,
                           "--name",
                           name,
                           NULL};
-    g_autofree char *out = qm__read_cache_get(name);
+    g_autofree char *out = NULL;
 
-    if (out == NULL) {
+    qm__read_cache_renew();
+    if ((out = qm__read_cache_get(name)) == NULL) {
         if (!run_tool(argv, "query the nodes' attributes", deadline, &out,
                       error))
             return false;

@@ -54,7 +54,7 @@ qm__cluster_publish_capacity(const char *node, int64_t cpu, int64_t memory,
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_node *configured;
 
-    if (!qm__cib_load(deadline, &cib, error))
+    if (!qm__cib_snapshot(deadline, &cib, error))
         return false;
     configured = qm__cib_node(cib, node);
     if (configured != NULL) {

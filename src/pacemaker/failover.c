@@ -103,7 +103,7 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
                             "the failover of node %s is waiting", n->name);
     QM_EACH (r, status->resources)
         if (is_unrecovered(r, own) &&
-            (cib != NULL || qm__cib_load(deadline, &cib, NULL)) &&
+            (cib != NULL || qm__cib_snapshot(deadline, &cib, NULL)) &&
             failed_while_running(cib, r) && !is_related(cib, own, r->id))
             return qm__fail(error, QM_ERROR_CANCELLED,
                             "the recovery of %s is waiting", r->id);
@@ -136,7 +136,7 @@ qm__cluster_is_recovered(const char *own, int64_t deadline, GError **error)
         return true;
     QM_EACH (r, status->resources)
         if (awaits_start(r) && !qm__same(r->id, own) &&
-            (cib != NULL || qm__cib_load(deadline, &cib, NULL)) &&
+            (cib != NULL || qm__cib_snapshot(deadline, &cib, NULL)) &&
             !is_related(cib, own, r->id))
             return qm__fail(error, QM_ERROR_BUSY,
                             "the recovery of %s is waiting", r->id);

@@ -60,7 +60,7 @@ qm__probe_duplicates_remove_with(const char *xpath, int64_t deadline,
     g_autofree char *duplicates = NULL, *both = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (qm__cib_load(deadline, &cib, NULL))
+    if (qm__cib_snapshot(deadline, &cib, NULL))
         duplicates = qm__history_xpath(cib, is_duplicate);
     if (duplicates != NULL)
         both = g_strconcat(duplicates, " | ", xpath, NULL);

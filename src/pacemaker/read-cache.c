@@ -19,8 +19,8 @@ typedef struct {
 
 static struct qm_read_cache {
     GMutex lock;
-    unsigned users;
-    GHashTable *entries; /* NULL: no users */
+    _Atomic unsigned steps;
+    GHashTable *entries; /* NULL: empty */
 } own;
 
 static void
@@ -32,24 +32,26 @@ free_entry(gpointer data)
     g_free(e);
 }
 
+void
+qm__read_cache_renew(void)
+{
+    if (own.steps == 0)
+        qm__read_cache_flush();
+}
+
 qm_read_cache *
 qm__read_cache_begin(void)
 {
-    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&own.lock);
-
-    if (own.users++ == 0)
-        own.entries =
-            g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_entry);
+    qm__read_cache_renew();
+    own.steps++;
     return &own;
 }
 
 void
 qm__read_cache_end(qm_read_cache *cache)
 {
-    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&own.lock);
-
-    if (cache != NULL && --own.users == 0)
-        g_clear_pointer(&own.entries, g_hash_table_unref);
+    if (cache != NULL)
+        own.steps--;
 }
 
 void
@@ -57,8 +59,7 @@ qm__read_cache_flush(void)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&own.lock);
 
-    if (own.entries != NULL)
-        g_hash_table_remove_all(own.entries);
+    g_clear_pointer(&own.entries, g_hash_table_unref);
 }
 
 void *
@@ -76,11 +77,10 @@ qm__read_cache_put(const char *key, void *value, GBoxedCopyFunc ref,
                    GDestroyNotify unref)
 {
     g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&own.lock);
+    const entry e = {ref(value), ref, unref, qm__deadline_in(VALID)};
 
-    if (own.entries != NULL) {
-        const entry e = {ref(value), ref, unref, qm__deadline_in(VALID)};
-
-        g_hash_table_insert(own.entries, g_strdup(key),
-                            g_memdup2(&e, sizeof e));
-    }
+    if (own.entries == NULL)
+        own.entries =
+            g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_entry);
+    g_hash_table_insert(own.entries, g_strdup(key), g_memdup2(&e, sizeof e));
 }

@@ -4,21 +4,24 @@
 #define QM_PACEMAKER_READ_CACHE_H
 
 /*
- * While a qm_read_cache exists, this process reads the CIB, the status and each
- * node attribute only once.  It is for checks that concern many VMs.  A change
- * or wait through src/pacemaker empties it, and no answer is used for more than
- * 3 s.
+ * Holds this process's snapshot of the cluster.  It is dropped by a change of
+ * the cluster, a wait for it, or a newer read, and is used for at most 3 s.
+ * Readers get references, so nothing is freed under them.
  */
 #include <glib-object.h>
 
 typedef struct qm_read_cache qm_read_cache;
 
-/* They may be nested. */
+/* A step that concerns many VMs.  It starts with a new snapshot, and also reads
+ * the status and each node attribute only once.  Steps may be nested. */
 qm_read_cache *qm__read_cache_begin(void);
 void qm__read_cache_end(qm_read_cache *cache);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_read_cache, qm__read_cache_end)
 
+/* For a wait that src/pacemaker does not see, such as for another process. */
 void qm__read_cache_flush(void);
+/* Before a read that must be current, unless it is a part of a step. */
+void qm__read_cache_renew(void);
 
 /* The rest is for src/pacemaker.  Values are shared through @ref and @unref. */
 

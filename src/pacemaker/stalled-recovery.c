@@ -90,7 +90,7 @@ qm__stalled_recovery(const qm_status *status, const char *own, int64_t deadline)
     g_autoptr(qm_simulation) s = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (waiting->len == 0 || !qm__cib_load(deadline, &cib, NULL))
+    if (waiting->len == 0 || !qm__cib_snapshot(deadline, &cib, NULL))
         return NULL;
     related = qm__related_read(cib);
     QM_EACH_IN (const char, id, waiting) {
@@ -113,7 +113,7 @@ qm__action_makes_room(const char *own, int64_t deadline)
     g_autoptr(qm_cib) cib = NULL;
     const qm_status_rsc *leaving;
 
-    if (own == NULL || !qm__cib_load(deadline, &cib, NULL) ||
+    if (own == NULL || !qm__cib_snapshot(deadline, &cib, NULL) ||
         !qm__cib_counts_capacity(cib) ||
         !qm__status_load(deadline, &status, NULL))
         return false;

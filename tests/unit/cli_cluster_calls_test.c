@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A cluster that gives no answer for a moment is asked again, and not for ever.
+ * Lookups share one answer, but only while it is current.
  */
 #include "config.h"
 #include <poll.h>
@@ -12,6 +13,7 @@
 #include "ops/cluster/resource-wait.h"
 #include "terminal/terminal.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/edit/draft.h"
 #include "unit.h"
 
 #define CIB                                                                    \
@@ -75,6 +77,7 @@ __wrap_qm__placement_look(const char *resource, const char *node,
                           int64_t deadline, qm_placement *ret_placement,
                           qm_place *ret_place, GError **error)
 {
+    qm__read_cache_renew();
     if (blocked)
         *ret_placement = (qm_placement){.found = true,
                                         .failed = true,
@@ -201,6 +204,49 @@ a_blocked_resource_fails(void **state)
     blocked = false;
 }
 
+static unsigned
+reads_after_lookup(void)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    CHECK_OK(qm__op_cib(&options.op, &cib, &err));
+    return asked;
+}
+
+static void
+lookups_share_a_snapshot(void **state)
+{
+    g_autoptr(qm_cib) first = NULL, fresh = NULL;
+
+    qm__read_cache_flush();
+    fail_for(1, QM_ERROR_IO);
+    CHECK_FAILS(qm__op_cib(&options.op, &first, &err), QM_ERROR_IO);
+    CHECK_OK(qm__op_cib(&options.op, &first, &err));
+    assert_int_equal(reads_after_lookup(), 2);
+    now += 4 * QM_S;
+    assert_int_equal(reads_after_lookup(), 3);
+    qm__read_cache_renew();
+    assert_int_equal(reads_after_lookup(), 4);
+    assert_non_null(qm__cib_primitive(first, "vm1"));
+    CHECK_OK(qm__cib_load(INT64_MAX, &fresh, &err));
+    assert_int_equal(asked, 5);
+    assert_int_equal(reads_after_lookup(), 5);
+}
+
+static void
+only_lookups_share_a_step(void **state)
+{
+    g_autoptr(qm_read_cache) step = qm__read_cache_begin();
+    g_autoptr(qm_draft) draft = NULL;
+
+    fail_for(0, QM_ERROR_IO);
+    assert_int_equal(reads_after_lookup(), 1);
+    qm__read_cache_renew();
+    assert_int_equal(reads_after_lookup(), 1);
+    CHECK_OK(qm__draft_load(INT64_MAX, NULL, &draft, &err));
+    assert_int_equal(asked, 2);
+}
+
 /* The last one: an interrupt is not forgotten. */
 static void
 an_interrupt_ends_the_wait(void **state)
@@ -223,6 +269,8 @@ main(void)
         cmocka_unit_test(rest_is_awaited),
         cmocka_unit_test(constraints_go),
         cmocka_unit_test(a_blocked_resource_fails),
+        cmocka_unit_test(lookups_share_a_snapshot),
+        cmocka_unit_test(only_lookups_share_a_step),
         cmocka_unit_test(an_interrupt_ends_the_wait),
     };
 

@@ -106,7 +106,7 @@ check_limit(const qm_engine *e, uint64_t others, uint64_t own, GError **error)
 
     if (others == 0 || others + own <= qm__guest_memory_limit(NULL))
         return true;
-    if (!qm__cib_load(step_deadline(e), &cib, error))
+    if (!qm__cib_snapshot(step_deadline(e), &cib, error))
         return false;
     limit = qm__guest_memory_limit(qm__cib_node(cib, self));
     return others + own <= limit ||

@@ -69,7 +69,7 @@ may_fail_start(qm_engine *e)
 
     return e->scheduled && e->job.kind != QM_JOB_QUEUED_START &&
            qm__daemon_runs() &&
-           qm__cib_load(qm__engine_call(e, e->t.work), &cib, NULL) &&
+           qm__cib_snapshot(qm__engine_call(e, e->t.work), &cib, NULL) &&
            qm__start_may_be_retried(cib, e->resource) &&
            qm__cib_meta(cib, qm__cib_primitive(cib, e->resource),
                         "migration-threshold") == NULL;

@@ -191,7 +191,8 @@ query_cause(qm_engine *e)
 
     if (e->resource == NULL || e->cluster == NULL ||
         !qm__cib_load_resource(e->resource, deadline, &own, NULL) ||
-        (!is_complete(own, e->resource) && !qm__cib_load(deadline, &all, NULL)))
+        (!is_complete(own, e->resource) &&
+         !qm__cib_snapshot(deadline, &all, NULL)))
         return QM_STOP_BY_CLUSTER;
     if (all != NULL && qm__cib_primitive(all, e->resource) == NULL)
         cause = was_deleted(e, all) ? QM_STOP_DISABLED : QM_STOP_BY_CLUSTER;
@@ -240,8 +241,8 @@ qm__stop_may_last(qm_engine *e, int64_t *ret_start_time)
 
     *ret_start_time = START_TIME;
     if (e->resource != NULL &&
-        qm__cib_load(qm__engine_call(e, qm__deadline_in(QUERY_TIME)), &cib,
-                     NULL))
+        qm__cib_snapshot(qm__engine_call(e, qm__deadline_in(QUERY_TIME)), &cib,
+                         NULL))
         r = qm__cib_primitive(cib, e->resource);
     if (r == NULL)
         return true;
@@ -261,8 +262,8 @@ qm__stop_keep_arrival(qm_engine *e)
 
     if (note == NULL || e->params.stop_action == QM_STOP_SAVE ||
         e->resource == NULL ||
-        !qm__cib_load(qm__engine_call(e, qm__deadline_in(QUERY_TIME)), &cib,
-                      NULL))
+        !qm__cib_snapshot(qm__engine_call(e, qm__deadline_in(QUERY_TIME)), &cib,
+                          NULL))
         return;
     r = qm__cib_primitive(cib, e->resource);
     if (r == NULL || qm__cib_is_stopped(cib, r))

@@ -23,7 +23,7 @@ qm__settings_store(const qm_session *s, const char *dir)
     g_autoptr(qm_cib) cib = NULL;
     g_autofree char *xml = NULL;
 
-    if (resource != NULL && qm__cib_load(qm__op_deadline(s->ctx), &cib, &why) &&
+    if (resource != NULL && qm__op_cib(s->ctx, &cib, &why) &&
         qm__cib_primitive(cib, resource) != NULL)
         xml = qm__settings_export(cib, qm__cib_primitive(cib, resource),
                                   qm__constraint_is_generated);

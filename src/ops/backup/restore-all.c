@@ -184,7 +184,7 @@ plan_all(job *j, GError **error)
     g_auto(qm_backup_schedule) schedule = {0};
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(s->ctx), &cib, error) ||
+    if (!qm__op_cib(s->ctx, &cib, error) ||
         !qm__lost_vms_find(s, j->request, cib, &j->result->vms, error))
         return false;
     j->result->scheduled = qm__backup_schedule_read(cib, &schedule);
@@ -320,7 +320,7 @@ run(job *j, GError **error)
     for (char **id = interrupted; id != NULL && *id != NULL; id++)
         (void) qm__protect_recover(ctx, *id, NULL); /* else its plan fails */
     if (!plan_all(j, error) || !restore_each(j, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        !qm__op_cib(ctx, &cib, error))
         return false;
     QM_EACH_IN (const qm_lost_vm, vm, j->result->vms)
         if (vm->error == NULL)

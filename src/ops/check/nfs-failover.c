@@ -119,7 +119,7 @@ qm__op_nfs_forecasts(const qm_op_context *ctx, const char *address,
     g_autoptr(GPtrArray) paths = g_ptr_array_new(), pools = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     pools = qm__pools_of(cib);
     QM_EACH_IN (const qm_pool, pool, pools)

@@ -11,7 +11,8 @@ bool
 qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error)
 {
     *ret = (qm_snapshot){0};
-    if (qm__cib_load(qm__op_deadline(ctx), &ret->cib, error) &&
+    qm__read_cache_renew();
+    if (qm__op_cib(ctx, &ret->cib, error) &&
         qm__status_load(qm__op_deadline(ctx), &ret->monitor, error))
         return true;
     qm__snapshot_clear(ret);

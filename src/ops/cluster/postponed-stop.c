@@ -23,7 +23,7 @@ query_reason(const qm_op_context *ctx, const char *resource)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(ctx), &cib, NULL)
+    return qm__op_cib(ctx, &cib, NULL)
                ? g_strdup(qm__stop_hold_reason(cib, resource))
                : NULL;
 }

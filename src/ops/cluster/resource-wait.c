@@ -138,7 +138,7 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
         g_autoptr(qm_cib) cib = NULL;
         bool failed;
 
-        if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        if (!qm__op_cib(ctx, &cib, error))
             return false;
         if (was_released(cib, sight->id))
             return true;

@@ -257,7 +257,7 @@ may_keep_copy(const qm_session *s)
     g_autoptr(qm_cib) cib = NULL;
 
     if (s->local.record.state != QM_STATE_OFF ||
-        !qm__cib_load(qm__op_deadline(s->ctx), &cib, NULL))
+        !qm__op_cib(s->ctx, &cib, NULL))
         return false;
     told = qm__told_read(cib);
     return qm__can_hold(told, s->local.self.name);

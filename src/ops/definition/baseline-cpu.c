@@ -116,7 +116,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     g_autoptr(qm_cib) cib = NULL;
 
     return qm__vm_ref_find(ctx, request->vm, &target, error) &&
-           qm__cib_load(qm__op_deadline(ctx), &cib, error) &&
+           qm__op_cib(ctx, &cib, error) &&
            set_cpu(ctx, request->force, target, cib, out, error);
 }
 

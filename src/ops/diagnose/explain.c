@@ -38,7 +38,7 @@ why_unwanted(const qm_op_context *ctx, const char *resource)
     const qm_cib_rsc *r;
     const char *role;
 
-    if (resource == NULL || !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+    if (resource == NULL || !qm__op_cib(ctx, &cib, NULL))
         return NULL;
     r = qm__cib_primitive(cib, resource);
     if (r == NULL)

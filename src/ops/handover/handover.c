@@ -55,6 +55,7 @@ qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
     if (!qm__spawn((const char *const *) argv->pdata,
                    qm__deadline_in(most * QM_S), &code, &out, &err, error))
         return false;
+    qm__read_cache_flush();
     *ret_guest = parse(out);
     if (plan != NULL)
         plan->pause_us += g_ascii_strtoull(out + strcspn(out, " "), NULL, 10);
@@ -92,7 +93,6 @@ await_shutdowns(const qm_op_context *ctx, int64_t deadline, GError **error)
         g_autoptr(qm_cib) cib = NULL;
         const char *node;
 
-        qm__read_cache_flush();
         if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
             return false;
         if ((node = leaving_node(cib)) == NULL)
@@ -134,7 +134,7 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     if (qm__resource_is_held(cib, id))
         return true;

@@ -25,7 +25,7 @@ qm__pools_load(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     *ret = qm__pools_of(cib);
     return true;
@@ -361,7 +361,7 @@ qm__op_pool_list(const qm_op_context *ctx, GPtrArray **ret, GError **error)
     g_autoptr(GPtrArray) pools = NULL, vms = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     pools = qm__pools_of(cib);
     if (pools->len > 0) {

@@ -132,8 +132,7 @@ qm__storage_resources(const qm_op_context *ctx)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(ctx), &cib, NULL) ? qm__carriers(cib)
-                                                          : NULL;
+    return qm__op_cib(ctx, &cib, NULL) ? qm__carriers(cib) : NULL;
 }
 
 bool
@@ -142,7 +141,7 @@ qm__storage_resources_of(const qm_op_context *ctx, const char *resource,
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     *ret = qm__carriers_of(cib, resource);
     return true;

@@ -93,7 +93,5 @@ qm__configured_memory(const qm_op_context *ctx, const char *resource)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(ctx), &cib, NULL)
-               ? qm__cib_vm_memory(cib, resource)
-               : 0;
+    return qm__op_cib(ctx, &cib, NULL) ? qm__cib_vm_memory(cib, resource) : 0;
 }

@@ -15,7 +15,7 @@
 #include "base/fd.h"
 #include "base/parse.h"
 #include "base/url.h"
-#include "pacemaker/cluster.h"
+#include "pacemaker/cib.h"
 #include "base/timeouts.h"
 #include "engine/local.h"
 #include "vault/vault-backend.h"
@@ -106,12 +106,15 @@ bool
 qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 {
     g_autoptr(GPtrArray) resources = NULL;
+    g_autoptr(qm_given) given = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GPtrArray) targets =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_ref_free);
 
-    if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, error))
+    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error))
         return qm__fail_prefixed(error,
                                  "cannot read the cluster's resources: ");
+    resources = qm__cib_vms(cib, given);
     QM_EACH_IN (const qm_resource, r, resources) {
         qm_vm_ref *t = qm__vm_ref_new(r->id, r->vault, r->params->hypervisor);
 

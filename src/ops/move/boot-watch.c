@@ -90,7 +90,7 @@ qm__moves_by_booting(const qm_op_context *ctx, const char *resource)
 
     if (!qm__vm_ref_find(ctx, resource, &ref, NULL) ||
         qm__vm_params(ref)->stop_action == QM_STOP_SAVE ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+        !qm__op_cib(ctx, &cib, NULL))
         return false;
     primitive = qm__cib_primitive(cib, resource);
     return primitive != NULL &&

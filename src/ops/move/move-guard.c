@@ -79,7 +79,6 @@ look_after_probe(const qm_op_context *ctx, const char *resource,
     qm__placement_clear_look(at);
     (void) qm__cluster_await_rest_of(resource, qm__deadline_in(PROBE),
                                      &ignored);
-    qm__read_cache_flush();
     return look_after_monitor(ctx, resource, node, at, place, error);
 }
 

@@ -54,7 +54,7 @@ time_limit(const qm_mover *a)
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(a->ctx), &cib, NULL))
+    if (!qm__op_cib(a->ctx, &cib, NULL))
         return qm__move_time(a->ctx->move_timeout, 0, 0);
     return qm__move_time(a->ctx->move_timeout,
                          qm__cib_vm_memory(cib, a->target->resource),

@@ -60,7 +60,7 @@ qm__waves_are_plain(qm_waves *w)
     g_autoptr(qm_planner) p = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__deadline_in(CALL), &cib, NULL))
+    if (!qm__cib_snapshot(qm__deadline_in(CALL), &cib, NULL))
         return false;
     w->conditions = conditions_of(cib);
     if (cib->epoch == w->epoch && qm__same(before, w->conditions))

@@ -97,8 +97,8 @@ qm__op_notify_set(const qm_op_context *ctx, const qm_receiver *r, bool wanted,
     g_autoptr(GError) why = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
-        !need_reporter(ctx, cib, error) || !store(r, wanted, error))
+    if (!qm__op_cib(ctx, &cib, error) || !need_reporter(ctx, cib, error) ||
+        !store(r, wanted, error))
         return false;
     if (!wanted)
         qm__ev_resolve(QM_EV_DELIVERY_OK, r->name, "it was removed");
@@ -130,7 +130,7 @@ qm__op_notify_test(const qm_op_context *ctx, const qm_receiver *r,
     g_autoptr(qm_notification) n = qm__notification_new(text);
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GError) why = NULL;
-    const char *cluster = qm__cib_load(qm__op_deadline(ctx), &cib, NULL)
+    const char *cluster = qm__op_cib(ctx, &cib, NULL)
                               ? qm__cib_property(cib, "cluster-name")
                               : NULL;
 

@@ -139,7 +139,7 @@ move_all(drain *d, GError **error)
 
     each.draining = true;
     each.planned_on = is_plain(&d->result->plan) ? d->before->cib : NULL;
-    if (!qm__cib_load(qm__op_deadline(d->ctx), &cib, error))
+    if (!qm__op_cib(d->ctx, &cib, error))
         return false;
     QM_EACH_IN (const qm_vm_report, vm, d->here) {
         const char *id = vm->target->resource;
@@ -340,12 +340,9 @@ find_other_guests(drain *d)
 static bool
 has_other_agent(const drain *d)
 {
-    g_autoptr(qm_cib) cib = NULL;
-
-    if (qm__cib_load(qm__op_deadline(d->ctx), &cib, NULL))
-        QM_EACH (r, cib->primitives)
-            if (qm__rsc_is_a(r, "ocf", NULL, "VirtualDomain"))
-                return true;
+    QM_EACH (r, d->before->cib->primitives)
+        if (qm__rsc_is_a(r, "ocf", NULL, "VirtualDomain"))
+            return true;
     return false;
 }
 

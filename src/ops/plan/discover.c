@@ -59,7 +59,7 @@ read_cluster(const qm_op_context *ctx, qm_discovery *d)
 
     if (!qm__vm_reports_all(ctx, &d->reports, &d->cluster))
         return;
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, &d->cluster)) {
+    if (!qm__op_cib(ctx, &cib, &d->cluster)) {
         g_clear_pointer(&d->reports, g_ptr_array_unref);
         return;
     }

@@ -26,8 +26,9 @@ qm__planner_query(const qm_op_context *ctx, bool rated, qm_planner **ret,
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
+    qm__read_cache_renew();
     if (!(rated ? qm__cluster_given(NULL, deadline, &cib, &given, error)
-                : qm__cib_load(deadline, &cib, error)) ||
+                : qm__cib_snapshot(deadline, &cib, error)) ||
         !qm__planner_new(cib, ret, error))
         return false;
     if (rated)

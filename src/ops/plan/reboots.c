@@ -39,7 +39,7 @@ why_rebooted(const qm_op_context *ctx, const char *resource, bool query_qemu)
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_rsc *r;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, NULL) ||
+    if (!qm__op_cib(ctx, &cib, NULL) ||
         (r = qm__cib_primitive(cib, resource)) == NULL)
         return NULL;
     if (!r->vm) /* VirtualDomain saves a guest only into such a directory */

@@ -380,7 +380,7 @@ qm__convert_rehearse(protection *p, GError **error)
     g_autofree char *graph = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
+    if (!qm__op_cib(p->ctx, &cib, error))
         return false;
     flat = qm__vd_flatten(cib, id);
     d = qm__draft_new(cib);
@@ -409,7 +409,7 @@ is_back(const protection *p)
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_rsc *r;
 
-    return qm__cib_load(qm__op_deadline(p->ctx), &cib, NULL) &&
+    return qm__op_cib(p->ctx, &cib, NULL) &&
            (r = qm__cib_primitive(cib, p->before->id)) != NULL && !r->vm &&
            !qm__resource_is_held(cib, r->id);
 }

@@ -155,6 +155,7 @@ read_resource(definition *d, GError **error)
     g_autoptr(qm_given) given = NULL;
     const qm_cib_rsc *r;
 
+    qm__read_cache_flush(); /* it may have waited for the lock */
     if (!qm__this_node(&d->self, error) ||
         !qm__cluster_given(d->self.name, qm__op_deadline(&d->ctx), &d->cib,
                            &given, error))

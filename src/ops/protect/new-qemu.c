@@ -55,7 +55,7 @@ qm__protect_plan_new_qemu(protection *p, GError **error)
     if (!p->handover.in_place)
         return true;
     if (!find_missing(p->ctx, p->vm, &missing, error) ||
-        !qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
+        !qm__op_cib(p->ctx, &cib, error))
         return false;
     if (missing == NULL)
         return true;
@@ -90,7 +90,7 @@ was_left_half_done(protection *p)
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_rsc *r;
 
-    if (!p->has_info || !qm__cib_load(qm__op_deadline(p->ctx), &cib, NULL) ||
+    if (!p->has_info || !qm__op_cib(p->ctx, &cib, NULL) ||
         (r = qm__cib_primitive(cib, p->completed)) == NULL ||
         !qm__cib_bool(qm__cib_meta(cib, r, "allow-migrate"), false) ||
         !qm__vm_open(p->ctx->connect, p->info.uuid, qm__op_deadline(p->ctx),
@@ -121,7 +121,6 @@ migrate(const qm_op_context *ctx, const GPtrArray *vms, bool home)
 
     /* The moves report a cluster that stays busy. */
     (void) qm__cluster_await_rest(qm__deadline_in(REST_TIME), NULL);
-    qm__read_cache_flush();
     QM_EACH_IN (const protection, p, vms)
         qm__batch_add(moves, &each, id_of(p), home ? p->node : NULL);
     qm__op_move_all(ctx, moves, 0);

@@ -182,7 +182,7 @@ find_node(const qm_op_context *ctx, const qm_protect_request *request)
 
     /* Those are files of this node. */
     if (request->xml != NULL || ctx->secret_file != NULL ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+        !qm__op_cib(ctx, &cib, NULL))
         return NULL;
     before = qm__vd_find(cib, request->vm, qm__vd_name_of);
     if (before != NULL)

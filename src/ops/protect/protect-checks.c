@@ -113,7 +113,7 @@ read_cluster(protection *p, const char *name, GError **error)
 
     if (!qm__this_node(&p->self, error))
         return false;
-    if (qm__cib_load(qm__op_deadline(p->ctx), &cib, NULL)) {
+    if (qm__op_cib(p->ctx, &cib, NULL)) {
         p->before = qm__vd_find(cib, name, qm__vd_name_of);
         p->carriers = qm__carriers(cib);
         if (p->pools == NULL)
@@ -292,7 +292,7 @@ make_plan(protection *p, GError **error)
     const char *id = p->before != NULL ? p->before->id : p->request->resource;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
+    if (!qm__op_cib(p->ctx, &cib, error))
         return false;
     if (p->before != NULL) {
         g_autoptr(qm_cib) whole = cib;

@@ -444,7 +444,7 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
     g_autoptr(GArray) requests =
         g_array_new(FALSE, FALSE, sizeof(qm_protect_request));
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     pools = qm__pools_of(cib);
     if (pools->len == 0)

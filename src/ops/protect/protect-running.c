@@ -228,7 +228,7 @@ check_not_booted(protection *p, GError **error)
 
     if (!p->live || qm__adopt_image(p->dom->uuid) == 0)
         return true;
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
+    if (!qm__op_cib(p->ctx, &cib, error))
         return false;
     if (!defined &&
         (p->before == NULL || qm__resource_is_held(cib, p->before->id)))
@@ -408,8 +408,7 @@ find_held(const qm_op_context *ctx, const char *vault)
     g_autoptr(GPtrArray) targets = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__vm_refs_all(ctx, &targets, NULL) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+    if (!qm__vm_refs_all(ctx, &targets, NULL) || !qm__op_cib(ctx, &cib, NULL))
         return NULL;
     QM_EACH_IN (const qm_vm_ref, t, targets) {
         const qm_cib_rsc *resource = qm__cib_primitive(cib, t->resource);

@@ -71,7 +71,6 @@ qm__protect_commit(const GPtrArray *wave)
 static void
 await_probes(const GPtrArray *wave)
 {
-    g_autoptr(qm_read_cache) cache = qm__read_cache_begin();
     g_autoptr(GPtrArray) staged = list_staged(wave);
     int64_t began = qm__now();
 

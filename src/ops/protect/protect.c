@@ -60,8 +60,7 @@ check_cluster(const qm_op_context *ctx, GError **error)
     qm_watchdog w = {0};
     const char *obstacle;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
-        !qm__require_managed(cib, error))
+    if (!qm__op_cib(ctx, &cib, error) || !qm__require_managed(cib, error))
         return false;
     (void) qm__watchdog_load(cib, qm__op_deadline(ctx), &w, NULL); /* a hint */
     obstacle = qm__watchdog_obstacle(cib, &w);

@@ -132,7 +132,7 @@ qm__data_node(const qm_op_context *ctx, const char *vm)
     away = qm__remote_vault_find(ctx, ref->resource, ref->vault);
     if (away != NULL)
         return g_strdup(away->node);
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+    if (!qm__op_cib(ctx, &cib, NULL))
         return NULL;
     told = qm__told_read(cib);
     holder = qm__choose_holder(ctx, ref, told, &record);

@@ -12,6 +12,7 @@
 #include "pacemaker/placement.h"
 #include "remote.h"
 #include "ops/lookup/vm-report.h"
+#include "pacemaker/read-cache.h"
 
 #define WAIT_MS         200
 #define CONSOLE_WAIT_MS 15
@@ -112,6 +113,7 @@ await_result(const qm_op_context *ctx, const qm_remote_op *op,
             qm__channel_receive(channel, console ? CONSOLE_WAIT_MS : WAIT_MS);
         GVariant *done = qm__remote_value(message, "done", "(a{sv}biay)");
 
+        qm__read_cache_flush(); /* the other node may change the cluster */
         if (done != NULL)
             return done;
         handle_event(ctx, channel, message);

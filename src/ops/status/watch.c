@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 #include "base/timeouts.h"
 #include "watch.h"
+#include "pacemaker/read-cache.h"
 
 #define FDS_MAX 4
 
@@ -25,6 +26,7 @@ qm__watch_wait(const qm_op_context *ctx, int hangup_fd, const int *fds,
         p[i + 2] = (struct pollfd){.fd = fds[i], .events = POLLIN};
     (void) poll(p, (nfds_t) MIN(n, FDS_MAX) + 2,
                 ms); /* a signal: as a timeout */
+    qm__read_cache_flush();
     if (p[1].fd >= 0)
         g_cancellable_release_fd(ctx->cancellable);
     return p[0].revents == 0 && !qm__op_cancelled(ctx);

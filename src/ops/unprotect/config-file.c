@@ -261,7 +261,7 @@ give_to_all(const qm_unprotect_result *r, bool dry_run, GError **error)
     if (r->before->config == NULL)
         return qm__refuse(error, "template " QM_BEFORE_PREFIX "%s lacks config",
                           r->target->resource);
-    if (!qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
+    if (!qm__op_cib(r->ctx, &cib, error))
         return false;
     QM_EACH (n, cib->nodes)
         if (!n->remote && !give_to(r, cib, n->name, dry_run, &any, error))

@@ -59,7 +59,7 @@ qm__leftovers(const qm_op_context *ctx, const char *vault)
     g_autoptr(qm_cib) cib = NULL;
     GStrv commands = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
+    if (!qm__op_cib(ctx, &cib, NULL))
         return NULL;
     QM_EACH (r, cib->primitives)
         if (r->vm)

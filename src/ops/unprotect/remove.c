@@ -62,7 +62,7 @@ find_constraints(const qm_op_context *ctx, const char *id, GStrv *ret,
     g_autoptr(qm_draft) d = NULL;
     g_auto(GStrv) foreign = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     d = qm__draft_new(cib);
     qm__vd_forget(d, id);
@@ -185,8 +185,7 @@ erase_firmware(const qm_op_context *ctx, const qm_vm_ref *ref, GError **error)
     if (files.nvram == NULL && files.tpm == NULL)
         return true;
     uuid = qm_vault_get_info(vault)->uuid;
-    if (!qm__this_node(&self, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__this_node(&self, error) || !qm__op_cib(ctx, &cib, error))
         return false;
     QM_EACH (n, cib->nodes)
         if (!n->remote && n->id != self.id &&

@@ -95,7 +95,7 @@ is_probed_stopped(const removal *l)
     const qm_expected_probe nowhere = {.id = l->target->resource};
     bool done;
 
-    return qm__cib_load(qm__op_deadline(l->ctx), &cib, NULL) &&
+    return qm__op_cib(l->ctx, &cib, NULL) &&
            qm__check_expected(cib, &nowhere, &done, NULL) && done;
 }
 
@@ -258,8 +258,7 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
     qm_node self;
     bool runs;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib,
-                      NULL)) /* reported by the next step */
+    if (!qm__op_cib(ctx, &cib, NULL)) /* reported by the next step */
         return true;
     vd = qm__vd_find(cib, name, qm__vd_name_of);
     if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(cib, vd->id))

@@ -146,7 +146,7 @@ check_cluster(removal *r, GError **error)
     g_autofree char *list = NULL;
     const qm_cib_rsc *primitive;
 
-    if (!qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
+    if (!qm__op_cib(r->ctx, &cib, error))
         return false;
     r->held = qm__resource_is_held(cib, id);
     r->before = qm__vd_before(cib, id);

@@ -366,8 +366,8 @@ add(trial *t, GError **error)
     g_auto(qm_vault_login) login = {0};
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(t->ctx), &cib, error) ||
-        !check_request(t, cib, error) || !qm__this_node(&t->self, error) ||
+    if (!qm__op_cib(t->ctx, &cib, error) || !check_request(t, cib, error) ||
+        !qm__this_node(&t->self, error) ||
         !qm__vault_login(t->ctx, address, NULL, (uint16_t) t->self.id, &login,
                          error) ||
         !qm__pool_init(&login.params, qm__op_deadline(t->ctx), error) ||

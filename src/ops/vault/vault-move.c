@@ -87,8 +87,7 @@ find_state(relocation *r, GError **error)
     const qm_cib_rsc *resource;
 
     if (!qm__vm_ref_find(r->ctx, r->request->vm, &r->target, error) ||
-        !qm__this_node(&r->self, error) ||
-        !qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
+        !qm__this_node(&r->self, error) || !qm__op_cib(r->ctx, &cib, error))
         return false;
     resource = r->target->resource != NULL && r->target->vault != NULL
                    ? qm__cib_primitive(cib, r->target->resource)
@@ -348,7 +347,7 @@ update_resource(const relocation *r, GError **error)
     const qm_cib_rsc *own;
     bool chosen;
 
-    if (!qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
+    if (!qm__op_cib(r->ctx, &cib, error))
         return false;
     own = qm__cib_primitive(cib, id);
     chosen = own != NULL &&

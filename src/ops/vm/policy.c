@@ -118,7 +118,7 @@ qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
 {
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__op_cib(ctx, &cib, error))
         return false;
     read_policy(cib, resource, ret);
     return true;

@@ -88,7 +88,7 @@ preview_shutdown(const qm_power *p, bool saved, GError **error)
     qm_timeouts t;
 
     if (!qm__cluster_config(p->id, qm__op_deadline(p->ctx), &config, error) ||
-        !qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
+        !qm__op_cib(p->ctx, &cib, error))
         return NULL;
     r = qm__cib_primitive(cib, p->id);
     qm__timeouts_for(

@@ -220,7 +220,7 @@ qm__temporary_end_orders(const char *resource, bool all, int64_t deadline,
     g_autoptr(GPtrArray) ids = g_ptr_array_new();
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(deadline, &cib, error))
+    if (!qm__cib_snapshot(deadline, &cib, error))
         return false;
     QM_EACH (c, cib->constraints)
         if (is_order(c, all ? QM_HOLD_PREFIX : AFTER_PROBES) &&

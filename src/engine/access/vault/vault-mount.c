@@ -101,7 +101,7 @@ qm__engine_moves_along(qm_engine *e)
 
     if (e->resource == NULL || !qm__engine_need_xml(e, NULL) ||
         (!may_be_below(e) && qm__disks_all_gated(e)) || !has_carriers(e) ||
-        !qm__cib_load(qm__engine_call(e, e->t.end), &cib, NULL))
+        !qm__cib_snapshot(qm__engine_call(e, e->t.end), &cib, NULL))
         return false;
     carriers = qm__carriers_of(cib, e->resource);
     return carriers->len > 0;
