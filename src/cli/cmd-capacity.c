@@ -112,8 +112,8 @@ cli_capacity(const cli_options *o, cli_output *out, GError **error)
                     b->text, b->fix);
         return false;
     }
-    for (guint i = 0; i < pools->len; i++)
-        if (!check_pool(pools->pdata[i], error))
+    QM_EACH_IN (const qm_pool_report, pool, pools)
+        if (!check_pool(pool, error))
             return false;
     return true;
 }

@@ -91,10 +91,10 @@ print_obstacles(const qm_discovery *d, const qm_hypervisor *h, GString *out)
 {
     const GPtrArray *domains = h->inventory->domains;
 
-    for (guint i = 0; i < domains->len; i++) {
+    QM_EACH_IN (const qm_inventory_domain, listed, domains) {
         qm_discovered_vm v;
 
-        qm__discovery_vm(d, h, domains->pdata[i], &v);
+        qm__discovery_vm(d, h, listed, &v);
         for (guint k = 0; v.report == NULL && v.hardware != NULL &&
                           k < v.hardware->obstacles->len;
              k++) {
@@ -129,10 +129,10 @@ print_hypervisor(const qm_discovery *d, const qm_hypervisor *h, GString *out)
         h->inventory->hostname, h->uri, h->inventory->cpus, h->inventory->arch,
         h->inventory->cpu_model != NULL ? h->inventory->cpu_model : "", memory,
         unused, libvirt, qemu);
-    for (guint i = 0; i < h->inventory->domains->len; i++) {
+    QM_EACH_IN (const qm_inventory_domain, domain, h->inventory->domains) {
         qm_discovered_vm v;
 
-        qm__discovery_vm(d, h, h->inventory->domains->pdata[i], &v);
+        qm__discovery_vm(d, h, domain, &v);
         print_vm(t, d, &v);
         qm__hardware_free(v.hardware);
     }
@@ -265,10 +265,10 @@ json_hypervisor(JsonBuilder *b, const qm_discovery *d, const qm_hypervisor *h)
         cli_json_number(b, "libvirt", in->libvirt);
         cli_json_number(b, "qemu", in->qemu);
         cli_json_array(b, "vms");
-        for (guint i = 0; i < in->domains->len; i++) {
+        QM_EACH_IN (const qm_inventory_domain, domain, in->domains) {
             qm_discovered_vm v;
 
-            qm__discovery_vm(d, h, in->domains->pdata[i], &v);
+            qm__discovery_vm(d, h, domain, &v);
             json_vm(b, d, &v);
             qm__hardware_free(v.hardware);
         }
@@ -282,8 +282,8 @@ print_json(const qm_discovery *d, JsonBuilder *b)
 {
     cli_json_error(b, "cluster_error", d->cluster);
     cli_json_array(b, "hypervisors");
-    for (guint i = 0; i < d->hypervisors->len; i++)
-        json_hypervisor(b, d, d->hypervisors->pdata[i]);
+    QM_EACH_IN (const qm_hypervisor, h, d->hypervisors)
+        json_hypervisor(b, d, h);
     json_builder_end_array(b);
     cli_json_array(b, "virtual_domains");
     QM_EACH_IN (const qm_vd, vd, d->virtual_domains) {

@@ -59,8 +59,8 @@ describe_finders(const cli_finding *f, const GPtrArray *nodes)
     GString *text = g_string_new(NULL);
     guint answered = 0;
 
-    for (guint i = 0; nodes != NULL && i < nodes->len; i++)
-        answered += ((const cli_node *) nodes->pdata[i])->error == NULL;
+    QM_EACH_IN (const cli_node, n, nodes)
+        answered += n->error == NULL;
     if (f->nodes == NULL || f->nodes->len >= answered)
         return g_string_free(text, FALSE);
     for (guint i = 0; i < f->nodes->len; i++)

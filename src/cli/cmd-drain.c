@@ -32,8 +32,8 @@ print_plan(const cli_options *o, const qm_node_plan *plan, cli_output *out)
         print_plan_json(o, plan, out->json);
         return;
     }
-    for (guint i = 0; i < plan->effects->len; i++) {
-        g_autofree char *text = qm__effect_text(plan->effects->pdata[i]);
+    QM_EACH_IN (const qm_effect, e, plan->effects) {
+        g_autofree char *text = qm__effect_text(e);
 
         g_string_append_printf(out->text, "%s\n", text);
     }

@@ -93,8 +93,8 @@ print_text(const GPtrArray *pasts, guint limit, bool with_vm, GString *out)
     g_autoptr(cli_table) t =
         cli_table_new(with_vm ? "TIME|VM|" COLUMNS : "TIME|" COLUMNS);
 
-    for (guint i = 0; i < list->len; i++)
-        print_event(t, &g_array_index(list, event, i), with_vm);
+    QM_EACH_ITEM (const event, e, list)
+        print_event(t, e, with_vm);
     cli_table_print(t, out);
 }
 
@@ -140,9 +140,9 @@ static void
 print_json_all(const GPtrArray *pasts, guint limit, JsonBuilder *b)
 {
     cli_json_array(b, "vms");
-    for (guint i = 0; i < pasts->len; i++) {
+    QM_EACH_IN (const qm_vm_history, p, pasts) {
         json_builder_begin_object(b);
-        print_json_past(b, pasts->pdata[i], limit);
+        print_json_past(b, p, limit);
         json_builder_end_object(b);
     }
     json_builder_end_array(b);

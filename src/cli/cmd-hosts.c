@@ -84,8 +84,8 @@ print_text(const GArray *hosts, GString *out)
         "NODE|STARS|>RATING|>CPU|>MEMORY|>DISK|>NETWORK|>FREE|>PAUSE|"
         "REHEARSAL|MAY RUN");
 
-    for (guint i = 0; i < hosts->len; i++)
-        print_host(t, &g_array_index(hosts, qm_node_rating, i));
+    QM_EACH_ITEM (const qm_node_rating, h, hosts)
+        print_host(t, h);
     cli_table_print(t, out);
 }
 

@@ -60,8 +60,8 @@ build_json(JsonBuilder *b, const qm_jobs *jobs)
 {
     json_builder_begin_object(b);
     cli_json_array(b, "jobs");
-    for (guint i = 0; i < jobs->migrations->len; i++)
-        cli_move_json(b, &g_array_index(jobs->migrations, qm_migration, i));
+    QM_EACH_ITEM (const qm_migration, m, jobs->migrations)
+        cli_move_json(b, m);
     json_builder_end_array(b);
     operations_json(b, jobs->operations);
     json_builder_end_object(b);
@@ -99,8 +99,8 @@ print_table(const qm_jobs *jobs, GString *out)
         cli_table_new("VM|FROM|TO|MODE|PHASE|PROGRESS|>DONE|>OF|>SPEED|"
                       ">WRITTEN|>PAUSE|>SINCE|>THROTTLE");
 
-    for (guint i = 0; i < jobs->migrations->len; i++)
-        print_row(t, &g_array_index(jobs->migrations, qm_migration, i));
+    QM_EACH_ITEM (const qm_migration, m, jobs->migrations)
+        print_row(t, m);
     if (jobs->migrations->len > 0)
         cli_table_print(t, out);
     else
@@ -142,8 +142,8 @@ spellings(const cli_options *o)
 {
     GStrv names = g_strdupv(o->args);
 
-    for (char **name = o->args; *name != NULL; name++) {
-        g_autofree char *canonical = cli_canonical_name(&o->op, *name);
+    QM_EACH_STRING (name, o->args) {
+        g_autofree char *canonical = cli_canonical_name(&o->op, name);
 
         qm__strv_append(&names, canonical);
     }

@@ -68,10 +68,10 @@ print_others(const qm_move_plan *p, GString *out)
 {
     unsigned n = 0;
 
-    for (guint i = 0; p->effects != NULL && i < p->effects->len; i++) {
-        g_autofree char *text = qm__effect_text(p->effects->pdata[i]);
+    QM_EACH_IN (const qm_effect, e, p->effects) {
+        g_autofree char *text = qm__effect_text(e);
 
-        if (is_other(p, p->effects->pdata[i]))
+        if (is_other(p, e))
             g_string_append_printf(out, "  %-9s %s\n",
                                    n++ == 0 ? "others:" : "", text);
     }

@@ -178,8 +178,8 @@ add_pool(JsonBuilder *b, const qm_pool_report *p)
     cli_json_number(b, "drain_needs", p->drain);
     cli_json_number(b, "shutdown_needs", p->shutdown);
     cli_json_array(b, "orphans");
-    for (guint i = 0; i < p->orphans->len; i++)
-        add_orphan(b, p->orphans->pdata[i]);
+    QM_EACH_IN (const qm_vm_report, v, p->orphans)
+        add_orphan(b, v);
     json_builder_end_array(b);
     json_builder_end_object(b);
 }
@@ -188,8 +188,8 @@ void
 cli_pools_json(JsonBuilder *b, const GPtrArray *pools)
 {
     cli_json_array(b, "pools");
-    for (guint i = 0; i < pools->len; i++)
-        add_pool(b, pools->pdata[i]);
+    QM_EACH_IN (const qm_pool_report, p, pools)
+        add_pool(b, p);
     json_builder_end_array(b);
 }
 
@@ -213,12 +213,9 @@ cli_pool_list(const cli_options *o, cli_output *out, GError **error)
         print_nfs(nfs, out->text);
         print_orphans(pools, out->text);
     }
-    for (guint i = 0; i < pools->len; i++) {
-        const GError *why = ((const qm_pool_report *) pools->pdata[i])->error;
-
-        if (why != NULL)
-            return qm__fail(error, QM_ERROR_IO, "%s", why->message);
-    }
+    QM_EACH_IN (const qm_pool_report, p, pools)
+        if (p->error != NULL)
+            return qm__fail(error, QM_ERROR_IO, "%s", p->error->message);
     return true;
 }
 
@@ -246,8 +243,8 @@ print_item(const cli_options *o, const qm_protect_item *item, GString *out)
                                item->vm, item->node);
     else
         g_string_append_printf(out, "%s is protected; it is off\n", item->vm);
-    for (char **step = item->steps; step != NULL && *step != NULL; step++)
-        g_string_append_printf(out, "  %s\n", *step);
+    QM_EACH_STRING (step, item->steps)
+        g_string_append_printf(out, "  %s\n", step);
 }
 
 bool

@@ -46,8 +46,8 @@ print_dry_run(const qm_protected *p, GString *out)
     g_string_append_printf(out,
                            "%s: %u CPUs, %s of memory.  This would be done:\n",
                            p->vm, p->vcpus, memory);
-    for (char **step = p->steps; *step != NULL; step++)
-        g_string_append_printf(out, "  %s\n", *step);
+    QM_EACH_STRING (step, p->steps)
+        g_string_append_printf(out, "  %s\n", step);
     if (p->replaced_config != NULL)
         print_change(p, out);
     else

@@ -32,8 +32,8 @@ cli_remove(const cli_options *o, cli_output *out, GError **error)
         out->text,
         "%s is removed. These are left; other VMs may still use them:\n",
         r.info.name);
-    for (char **disk = r.disks; *disk != NULL; disk++)
-        g_string_append_printf(out->text, "  %s\n", *disk);
+    QM_EACH_STRING (disk, r.disks)
+        g_string_append_printf(out->text, "  %s\n", disk);
     if (r.vault_is_lun)
         g_string_append_printf(out->text, "  %s (the LUN of its vault)\n",
                                r.vault);

@@ -63,10 +63,10 @@ print(const qm_restore_all_result *r, cli_output *out)
 static bool
 check_pairs(GStrv pairs, GError **error)
 {
-    for (; pairs != NULL && *pairs != NULL; pairs++)
-        if (!g_regex_match_simple("^[^=]+=.", *pairs, G_REGEX_RAW, 0))
+    QM_EACH_STRING (pair, pairs)
+        if (!g_regex_match_simple("^[^=]+=.", pair, G_REGEX_RAW, 0))
             return qm__fail_usage(error, "restore: \"%s\" is not OLD=NEW",
-                                  *pairs);
+                                  pair);
     return true;
 }
 

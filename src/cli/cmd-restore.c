@@ -31,8 +31,8 @@ print_paths(const char *title, GStrv paths, GString *out)
 {
     if (paths != NULL)
         g_string_append_printf(out, "%s\n", title);
-    for (; paths != NULL && *paths != NULL; paths++)
-        g_string_append_printf(out, "  %s\n", *paths);
+    QM_EACH_STRING (path, paths)
+        g_string_append_printf(out, "  %s\n", path);
 }
 
 static bool

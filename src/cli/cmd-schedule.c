@@ -51,10 +51,9 @@ print(GStrv settings, cli_output *out, GError **error)
     g_string_append_printf(out->text, "Backups go to %s, %s at %s; next: %s\n",
                            s.directory, days != NULL ? days : "daily", at,
                            next);
-    for (; *settings != NULL; settings++)
-        if (!g_regex_match_simple("^(directory|at|days|since)=", *settings, 0,
-                                  0))
-            g_string_append_printf(out->text, "  %s\n", *settings);
+    QM_EACH_STRING (setting, settings)
+        if (!g_regex_match_simple("^(directory|at|days|since)=", setting, 0, 0))
+            g_string_append_printf(out->text, "  %s\n", setting);
     if (!(s.keep || s.keep_daily || s.keep_weekly || s.keep_monthly))
         g_string_append(out->text,
                         "Without a --keep option, no backup is deleted.\n");

@@ -27,8 +27,8 @@ policy_text(const qm_policy *p, cli_table *t)
     cli_table_row(t, "Home node", p->home != NULL ? p->home : "-", NULL);
     add_list(t, "Apart from", p->apart);
     add_list(t, "Starts after", p->after);
-    for (char **c = p->constraints; c != NULL && *c != NULL; c++)
-        cli_table_row(t, "Constraint", *c, NULL);
+    QM_EACH_STRING (c, p->constraints)
+        cli_table_row(t, "Constraint", c, NULL);
 }
 
 static void

@@ -48,8 +48,8 @@ print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
                     : r->booted ? "booted"
                                 : NULL);
     cli_json_array(b, "snapshots");
-    for (guint i = 0; i < snapshots->len; i++)
-        add_json(b, snapshots->pdata[i], r);
+    QM_EACH_IN (const qm_vm_snapshot, s, snapshots)
+        add_json(b, s, r);
     json_builder_end_array(b);
 }
 

@@ -51,13 +51,12 @@ describe_gates(const qm_vm_report *look)
     }
     if (!any)
         g_string_truncate(text, 0);
-    for (guint i = 0; i < look->reserved->len; i++)
+    QM_EACH_IN (const char, disk, look->reserved)
         g_string_append_printf(text, "%s%s reserved", text->len > 0 ? ", " : "",
-                               (const char *) look->reserved->pdata[i]);
-    for (guint i = 0; i < look->volumes->len; i++)
+                               disk);
+    QM_EACH_IN (const char, disk, look->volumes)
         g_string_append_printf(text, "%s%s LV (fenced per host)",
-                               text->len > 0 ? ", " : "",
-                               (const char *) look->volumes->pdata[i]);
+                               text->len > 0 ? ", " : "", disk);
     others -= MIN(others, look->volumes->len);
     QM_EACH_IN (const qm_fencing_report, r, look->fencing) {
         g_string_append_printf(text, "%s%s %s%s", text->len > 0 ? ", " : "",
@@ -414,10 +413,10 @@ warn_of_devices(const qm_vm_report *look)
         cli_warn("%s: disk %s bypasses its gate, and its LUN is not reserved, "
                  "until the VM is moved or restarted",
                  look->info.name, *disk);
-    for (char **line = note->devices; *line != NULL; line++)
+    QM_EACH_STRING (line, note->devices)
         cli_warn("%s: %s since it was started, and its next boot is as before. "
                  "To keep that: quickmig vault edit %s --from-running",
-                 look->info.name, *line,
+                 look->info.name, line,
                  look->target->resource != NULL ? look->target->resource
                                                 : look->target->vault);
 }

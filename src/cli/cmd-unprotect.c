@@ -68,8 +68,8 @@ print_text(const cli_options *o, const qm_unprotected *r, GString *out)
         g_string_append(out,
                         "That was the last protected VM.  To remove the "
                         "rest, run this, and then uninstall the package:\n");
-    for (char **line = r->leftovers; line != NULL && *line != NULL; line++)
-        g_string_append_printf(out, "  %s\n", *line);
+    QM_EACH_STRING (line, r->leftovers)
+        g_string_append_printf(out, "  %s\n", line);
 }
 
 static void

@@ -89,8 +89,8 @@ print_json(const GPtrArray *vms, bool ok, JsonBuilder *b)
                     json_builder_add_string_value(b, n->node);
         json_builder_end_array(b);
         cli_json_array(b, "nodes");
-        for (guint k = 0; k < vm->nodes->len; k++)
-            print_node(b, vm->nodes->pdata[k]);
+        QM_EACH_IN (const qm_verified_node, n, vm->nodes)
+            print_node(b, n);
         json_builder_end_array(b);
         json_builder_end_object(b);
     }

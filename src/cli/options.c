@@ -320,8 +320,7 @@ cli_parse_options(const cli_command *command, char **argv,
                                     build_group(command, options, numbers));
     /* GLib takes the first argument for the program's name. */
     qm__strv_append(&rest, "quickmig");
-    for (; *argv != NULL; argv++)
-        qm__strv_append(&rest, *argv);
+    qm__strv_extend(&rest, (const char *const *) argv);
     if (!g_option_context_parse_strv(context, &rest, &e))
         return qm__fail_usage(error, "%s: %s; see quickmig %s --help",
                               command->name, e->message, command->name);
@@ -397,8 +396,8 @@ help_section(GPtrArray *rest, const char *title, const char *words,
     g_auto(GStrv) list = g_strsplit(words != NULL ? words : "", " ", -1);
     guint before = rest->len;
 
-    for (char **word = list; *word != NULL; word++)
-        help_commands(rest, *word, t);
+    QM_EACH_STRING (word, list)
+        help_commands(rest, word, t);
     if (words == NULL)
         help_commands(rest, NULL, t);
     if (rest->len < before)

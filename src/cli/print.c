@@ -42,8 +42,8 @@ add_section(cli_table *t, const char *vm, const char *title, GStrv lines)
 {
     if (lines[0] != NULL)
         cli_table_printf(t, NULL, "%s %s:", vm, title);
-    for (; *lines != NULL; lines++)
-        cli_table_printf(t, NULL, "  %s", *lines);
+    QM_EACH_STRING (line, lines)
+        cli_table_printf(t, NULL, "  %s", line);
 }
 
 void

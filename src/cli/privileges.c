@@ -55,8 +55,8 @@ is_own_directory(const char *vault)
 static bool
 names_own_vaults(const cli_options *o)
 {
-    for (char **vm = o->args; *vm != NULL; vm++)
-        if (!is_own_directory(*vm))
+    QM_EACH_STRING (vm, o->args)
+        if (!is_own_directory(vm))
             return false;
     return o->vault != NULL ? is_own_directory(o->vault) : o->args[0] != NULL;
 }
@@ -66,8 +66,8 @@ names_own_vaults(const cli_options *o)
 static bool
 names_other_hosts(const cli_options *o)
 {
-    for (char **uri = o->args; *uri != NULL; uri++)
-        if (strstr(*uri, ":///system") != NULL)
+    QM_EACH_STRING (uri, o->args)
+        if (strstr(uri, ":///system") != NULL)
             return false;
     return o->args[0] != NULL && !is_in_haclient(o);
 }

@@ -112,8 +112,8 @@ print_update(void *opaque, const qm_status_update *u)
             cli_warn("%s", u->error->message);
         return;
     }
-    for (guint i = 0; i < u->removed->len; i++)
-        (void) g_hash_table_remove(p->vms, u->removed->pdata[i]);
+    QM_EACH_IN (const char, id, u->removed)
+        (void) g_hash_table_remove(p->vms, id);
     vms = add_vms(b, p, u) || u->removed->len > 0 || u->recovered;
     cluster = u->snapshot != NULL && add_cluster(b, p, u->snapshot);
     if (u->removed->len > 0)

@@ -19,8 +19,8 @@ cli_weak_mounts(const GPtrArray *looks, const char *table)
             continue;
         if (qm__vault_has_path(t->vault))
             qm__weak_add(list, t->resource, t->vault, table);
-        for (char **f = look->files; f != NULL && *f != NULL; f++)
-            qm__weak_add(list, t->resource, *f, table);
+        QM_EACH_STRING (f, look->files)
+            qm__weak_add(list, t->resource, f, table);
     }
     return list;
 }

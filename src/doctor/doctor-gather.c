@@ -282,12 +282,9 @@ cli_runs_here(const cli_patient *p, const qm_vm_report *look)
 static void
 ask_qemus(const cli_patient *p, int64_t deadline)
 {
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, look, p->looks)
         if (cli_runs_here(p, look) && !qm__passed(deadline))
             (void) qm__ask_bound(look->target->hypervisor, look->dom, deadline);
-    }
 }
 
 /* A file server that hangs may have blocked libvirtd, too. */

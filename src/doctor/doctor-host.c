@@ -178,17 +178,17 @@ lists(const char *units, const char *unit, const char *name, const char *value)
     g_autofree char *id = g_strconcat("Id=", unit, NULL);
     g_autofree char *start = g_strconcat(name, "=", NULL);
 
-    for (char **block = blocks; *block != NULL; block++) {
-        g_auto(GStrv) lines = g_strsplit(*block, "\n", -1);
+    QM_EACH_STRING (block, blocks) {
+        g_auto(GStrv) lines = g_strsplit(block, "\n", -1);
 
         if (!g_strv_contains((const char *const *) lines, id))
             continue;
-        for (char **line = lines; *line != NULL; line++) {
+        QM_EACH_STRING (line, lines) {
             g_auto(GStrv) words = NULL;
 
-            if (!g_str_has_prefix(*line, start))
+            if (!g_str_has_prefix(line, start))
                 continue;
-            words = g_strsplit(*line + strlen(start), " ", -1);
+            words = g_strsplit(line + strlen(start), " ", -1);
             return g_strv_contains((const char *const *) words, value);
         }
     }

@@ -147,8 +147,8 @@ read_setting(const char *text)
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
     unsigned found = 0;
 
-    for (char **line = lines; *line != NULL; line++) {
-        g_auto(GStrv) parts = g_strsplit(*line, "=", 2);
+    QM_EACH_STRING (line, lines) {
+        g_auto(GStrv) parts = g_strsplit(line, "=", 2);
 
         if (parts[0] != NULL && parts[1] != NULL &&
             strcmp(g_strstrip(parts[0]), MAX_WORKERS) == 0)

@@ -47,8 +47,8 @@ cli_patient_volumes(cli_patient *p)
 
     p->volumes = g_ptr_array_new_with_free_func(free_volume);
     QM_EACH_IN (const qm_vm_report, vm, p->looks)
-        for (char **path = vm->files; path != NULL && *path != NULL; path++) {
-            cli_volume *v = volume_at(*path);
+        QM_EACH_STRING (path, vm->files) {
+            cli_volume *v = volume_at(path);
 
             if (v == NULL)
                 continue;

@@ -18,8 +18,8 @@ cli_patient_nfs(cli_patient *p)
         g_ptr_array_add(paths, pool->address);
     QM_EACH_IN (const qm_vm_report, vm, p->looks) {
         g_ptr_array_add(paths, vm->target->vault);
-        for (char **file = vm->files; file != NULL && *file != NULL; file++)
-            g_ptr_array_add(paths, *file);
+        QM_EACH_STRING (file, vm->files)
+            g_ptr_array_add(paths, file);
     }
     p->nfs = qm__nfs_forecasts(p->cib, paths, true);
 }

@@ -339,6 +339,6 @@ cli_check_definitions(cli_examination *x)
             check_copy(x, look, d);
         check_definition(x, look, d);
     }
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++)
-        check_edits(x, p->looks->pdata[i]);
+    QM_EACH_IN (const qm_vm_report, look, p->looks)
+        check_edits(x, look);
 }

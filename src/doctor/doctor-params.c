@@ -13,10 +13,10 @@ cli_check_storage_loss(cli_examination *x, const qm_vm_report *vm)
     const char *id = vm->target->resource;
 
     if (qm__devices_are_current(vm->sources, &vm->record))
-        for (char **line = vm->sources->deferred; *line != NULL; line++)
+        QM_EACH_STRING (line, vm->sources->deferred)
             cli_find(x, CLI_WARNING, id,
                      g_strdup_printf("%s is pending, so the guest may see I/O "
                                      "errors",
-                                     *line),
+                                     line),
                      g_strdup_printf("quickmig move %s   # applies it", id));
 }

@@ -36,14 +36,14 @@ look_at_disks(cli_sbd *s, const char *list)
 {
     g_auto(GStrv) paths = g_strsplit(list, ";", -1);
 
-    for (char **path = paths; *path != NULL; path++) {
+    QM_EACH_STRING (path, paths) {
         cli_sbd_disk *d;
 
-        if (*g_strstrip(*path) == '\0')
+        if (*g_strstrip(path) == '\0')
             continue;
         d = g_new0(cli_sbd_disk, 1);
-        d->path = g_strdup(*path);
-        d->header = qm__sbd_header(*path, qm__deadline_in(CALL));
+        d->path = g_strdup(path);
+        d->header = qm__sbd_header(path, qm__deadline_in(CALL));
         g_ptr_array_add(s->disks, d);
     }
 }
@@ -78,8 +78,8 @@ cli_sbd_clear(cli_sbd *s)
 static bool
 is_agent(const qm_cib_rsc *device, const char *const *types)
 {
-    for (; *types != NULL; types++)
-        if (qm__rsc_is_a(device, "stonith", NULL, *types))
+    QM_EACH_STRING (type, types)
+        if (qm__rsc_is_a(device, "stonith", NULL, type))
             return true;
     return false;
 }
@@ -255,8 +255,8 @@ cli_check_sbd(cli_examination *x)
                  NULL);
     check_watchdog_fencing(x);
     check_two_nodes(x);
-    for (guint i = 0; i < s->disks->len; i++)
-        check_disk(x, s->disks->pdata[i]);
+    QM_EACH_IN (const cli_sbd_disk, d, s->disks)
+        check_disk(x, d);
 }
 
 /* --- boards that die with their hosts ------------------------------------ */

@@ -141,15 +141,15 @@ boolean_for(const cli_selinux *s, const char *file)
 static void
 check_files(cli_examination *x, const cli_selinux *s, const qm_vm_report *vm)
 {
-    for (char **file = vm->files; file != NULL && *file != NULL; file++) {
-        const char *boolean = boolean_for(s, *file);
+    QM_EACH_STRING (file, vm->files) {
+        const char *boolean = boolean_for(s, file);
 
         if (boolean == NULL || vm->target->resource == NULL)
             continue;
         cli_find(x, CLI_ERROR, vm->target->resource,
                  g_strdup_printf("it cannot start on %s: SELinux does not let "
                                  "QEMU open %s while %s is off",
-                                 cli_self_name(x->patient), *file, boolean),
+                                 cli_self_name(x->patient), file, boolean),
                  g_strdup_printf("setsebool -P %s on", boolean));
         return;
     }

@@ -41,8 +41,7 @@ cli_check_moving_storage(cli_examination *x, const qm_vm_report *vm)
     if (vm->target->resource == NULL || vm->target->vault == NULL)
         return;
     qm__strv_append(&paths, vm->target->vault);
-    for (char **file = vm->files; file != NULL && *file != NULL; file++)
-        qm__strv_append(&paths, *file);
+    qm__strv_extend(&paths, (const char *const *) vm->files);
     ties = qm__storage_deps_find(x->patient->cib, vm->target->resource,
                                  (const char *const *) paths);
     QM_EACH_IN (qm_storage_dep, t, ties)

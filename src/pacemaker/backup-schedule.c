@@ -53,13 +53,13 @@ parse_days(const char *text, void *to)
     g_auto(GStrv) ranges = g_strsplit(text, ",", 0);
     unsigned *days = to;
 
-    for (char **range = ranges; *range != NULL; range++) {
-        char *dash = strchr(*range, '-');
+    QM_EACH_STRING (range, ranges) {
+        char *dash = strchr(range, '-');
         int day, last;
 
         if (dash != NULL)
             *dash = '\0';
-        day = day_named(*range);
+        day = day_named(range);
         last = dash != NULL ? day_named(dash + 1) : day;
         if (day < 0 || last < 0)
             return false;
@@ -96,8 +96,8 @@ static bool
 parse_list(const char *text, void *to)
 {
     *(GStrv *) to = g_strsplit(text, ",", 0);
-    for (char **name = *(GStrv *) to; *name != NULL; name++)
-        (void) g_strstrip(*name);
+    QM_EACH_STRING (name, *(GStrv *) to)
+        (void) g_strstrip(name);
     return true;
 }
 

@@ -132,8 +132,8 @@ add_step(const qm_cib *cib, const qm_cib_rsc *primitive, const char *id,
 
     if (clone != NULL && qm__promoted_max(clone) == 0)
         return false;
-    for (guint i = 0; i < steps->len; i++)
-        if (strcmp(((qm_carrier_step *) steps->pdata[i])->id, id) == 0)
+    QM_EACH_IN (qm_carrier_step, known, steps)
+        if (strcmp(known->id, id) == 0)
             return false;
     step = g_new0(qm_carrier_step, 1);
     step->id = g_strdup(id);

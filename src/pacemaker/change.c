@@ -72,8 +72,8 @@ qm__cib_remove_all(const char *path, const char *key, const GPtrArray *values,
 bool
 qm__resource_delete(const char *id, GStrv constraints, GError **error)
 {
-    for (; *constraints != NULL; constraints++)
-        if (!qm__cib_remove("constraints/*", *constraints, error))
+    QM_EACH_STRING (constraint, constraints)
+        if (!qm__cib_remove("constraints/*", constraint, error))
             return false;
     return qm__cib_remove("primitive", id, error);
 }

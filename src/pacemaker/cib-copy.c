@@ -46,8 +46,8 @@ qm__cib_copy_main(void)
 static bool
 is_served(const char *const *request)
 {
-    for (char **variable = environ; *variable != NULL; variable++)
-        if (g_str_has_prefix(*variable, "CIB_"))
+    QM_EACH_STRING (variable, environ)
+        if (g_str_has_prefix(variable, "CIB_"))
             return false;
     return geteuid() == 0 &&
            (qm__same(request[0], "select") ||

@@ -48,8 +48,8 @@ qm__drain_record_text(const char *before, const GPtrArray *resources,
         if (!qm__ids_contain(all, *id))
             g_ptr_array_add(all, *id);
     g_string_append_printf(text, "%" PRIi64, now_s);
-    for (guint i = 0; i < all->len; i++)
-        g_string_append_printf(text, " %s", (const char *) all->pdata[i]);
+    QM_EACH_IN (const char, id, all)
+        g_string_append_printf(text, " %s", id);
     return g_string_free(text, all->len == 0);
 }
 
@@ -87,13 +87,13 @@ qm__drain_count_returned(const GStrv noted, const char *node,
 {
     unsigned back = 0;
 
-    for (char **id = noted; *id != NULL; id++) {
+    QM_EACH_STRING (id, noted) {
         bool was_away =
-            qm__resource_location(before, *id, node) == QM_IS_ELSEWHERE;
-        qm_location now = qm__resource_location(after, *id, node);
+            qm__resource_location(before, id, node) == QM_IS_ELSEWHERE;
+        qm_location now = qm__resource_location(after, id, node);
 
         if (now == QM_IS_ELSEWHERE || (was_away && now == QM_IS_NOWHERE))
-            g_ptr_array_add(stayed, *id);
+            g_ptr_array_add(stayed, id);
         else
             back += was_away;
     }

@@ -63,9 +63,9 @@ qm__lists_name(const char *list, const char *name)
     g_auto(GStrv) entries =
         g_strsplit_set(list != NULL ? list : "", " \t,;", -1);
 
-    for (char **entry = entries; *entry != NULL; entry++) {
-        (*entry)[strcspn(*entry, ":=")] = '\0';
-        if (g_ascii_strcasecmp(*entry, name) == 0)
+    QM_EACH_STRING (entry, entries) {
+        entry[strcspn(entry, ":=")] = '\0';
+        if (g_ascii_strcasecmp(entry, name) == 0)
             return true;
     }
     return false;

@@ -56,8 +56,8 @@ qm__nfs_clients(const qm_cib *cib)
         c->down = !c->online && state->expected_down;
         g_ptr_array_add(clients, c);
     }
-    for (guint i = 0; i < clients->len; i++)
-        find_twin(clients, clients->pdata[i]);
+    QM_EACH_IN (qm_nfs_client, client, clients)
+        find_twin(clients, client);
     return clients;
 }
 

@@ -98,11 +98,11 @@ qm__node_keys_remembered(void)
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL))
         return nodes;
     names = g_key_file_get_groups(file, NULL);
-    for (char **name = names; *name != NULL; name++) {
-        g_autofree char *key = g_key_file_get_string(file, *name, "key", NULL);
+    QM_EACH_STRING (name, names) {
+        g_autofree char *key = g_key_file_get_string(file, name, "key", NULL);
 
-        add_node(nodes, *name, key,
-                 g_key_file_get_boolean(file, *name, "old", NULL));
+        add_node(nodes, name, key,
+                 g_key_file_get_boolean(file, name, "old", NULL));
     }
     return nodes;
 }

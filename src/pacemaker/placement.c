@@ -199,9 +199,9 @@ qm__placement_forgive(const char *resource, int64_t deadline, GError **error)
     if (!qm__cib_query(deadline, &xml, error) ||
         !qm__placement_parse_refused(xml, resource, &nodes, error))
         return false;
-    for (char **node = nodes; *node != NULL; node++) {
+    QM_EACH_STRING (node, nodes) {
         const char *argv[] = {"crm_resource", "--cleanup", "--resource",
-                              resource,       "--node",    *node,
+                              resource,       "--node",    node,
                               "--operation",  "start",     NULL};
 
         if (!crm_resource(argv, "clean up a failed start", deadline, error))

@@ -33,16 +33,16 @@ qm__quorum_parse(const char *text, bool diskless_sbd, GStrv *ret_ids,
 
     if (diskless_sbd && strstr(text, " 2Node") != NULL)
         quorum = total;
-    for (char **line = lines; *line != NULL; line++) {
+    QM_EACH_STRING (line, lines) {
         char *end;
-        guint64 id = g_ascii_strtoull(*line, &end, 10);
+        guint64 id = g_ascii_strtoull(line, &end, 10);
         guint64 left = total - MIN(g_ascii_strtoull(end, NULL, 10), total);
 
         if (id == 0)
             continue; /* no member, or the quorum device */
         *end = '\0';
         if (left < quorum && !(breaks_ties && !lowest && 2 * left == expected))
-            g_strv_builder_add(ids, g_strchug(*line));
+            g_strv_builder_add(ids, g_strchug(line));
         lowest = false;
     }
     if (quorum == 0 || total == 0 || lowest)

@@ -37,12 +37,12 @@ variable(GStrv lines, const char *name)
 {
     g_autofree char *start = g_strconcat(name, "=", NULL), *found = NULL;
 
-    for (char **line = lines; *line != NULL; line++) {
+    QM_EACH_STRING (line, lines) {
         char *value;
 
-        if (!g_str_has_prefix(g_strstrip(*line), start))
+        if (!g_str_has_prefix(g_strstrip(line), start))
             continue;
-        value = g_shell_unquote(*line + strlen(start), NULL);
+        value = g_shell_unquote(line + strlen(start), NULL);
         if (value == NULL)
             continue;
         g_free(found); /* the last one counts */

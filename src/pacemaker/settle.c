@@ -71,8 +71,8 @@ ask_for_refresh(const char *node, const char *resource, int64_t deadline,
 static bool
 clear_all(const GPtrArray *constraints, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < constraints->len; i++)
-        if (!qm__placement_clear(constraints->pdata[i], deadline, error))
+    QM_EACH_IN (const qm_constraint, c, constraints)
+        if (!qm__placement_clear(c, deadline, error))
             return false;
     return true;
 }
@@ -135,8 +135,8 @@ forget_arrival(const char *self, const char *resource, int64_t deadline)
 
     if (!qm__placement_arrivals(resource, self, until, &nodes, NULL))
         return;
-    for (char **node = nodes; *node != NULL; node++)
-        (void) ask_for_refresh(*node, resource, until, NULL);
+    QM_EACH_STRING (node, nodes)
+        (void) ask_for_refresh(node, resource, until, NULL);
     /* Until the configuration that the coordinator works with says so. */
     while (nodes[0] != NULL && !qm__passed(until)) {
         g_usleep(LOOK);

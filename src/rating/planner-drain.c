@@ -65,9 +65,8 @@ count(const qm_simulation *s, qm_impact impact)
 static bool
 is_independent(const job *j, const char *vm)
 {
-    for (guint i = 0; i < j->vms->len; i++)
-        if (strcmp(j->vms->pdata[i], vm) != 0 &&
-            qm__related(j->p->related, j->vms->pdata[i], vm))
+    QM_EACH_IN (const char, other, j->vms)
+        if (strcmp(other, vm) != 0 && qm__related(j->p->related, other, vm))
             return false;
     return true;
 }
@@ -153,10 +152,9 @@ hinted(const job *j)
         qm__simulation_score(s, vm, j->node, QM_SCORE_BAN);
         if (next != NULL)
             qm__simulation_score(s, vm, next, HINT);
-        for (const char *const *node = qm__told_nodes(j->p->told);
-             *node != NULL; node++)
-            if (qm__planner_unfit(j->p, vm, *node) != NULL)
-                qm__simulation_score(s, vm, *node, QM_SCORE_BAN);
+        QM_EACH_STRING (node, qm__told_nodes(j->p->told))
+            if (qm__planner_unfit(j->p, vm, node) != NULL)
+                qm__simulation_score(s, vm, node, QM_SCORE_BAN);
     }
     return s;
 }
@@ -252,8 +250,8 @@ assess_drain(const job *j, qm_simulation *s)
         e->node = g_strdup(j->node);
     }
     qm__impact_assess(j->p, s, &j->intent);
-    for (guint i = 0; i < j->vms->len; i++)
-        qm__impact_check_destination(j->p, s, j->vms->pdata[i]);
+    QM_EACH_IN (const char, vm, j->vms)
+        qm__impact_check_destination(j->p, s, vm);
 }
 
 /* A move's constraint does not outweigh an infinite preference for the node,
@@ -400,8 +398,8 @@ bring_back(job *j, qm_simulation **s, bool together, GArray **ret_moves,
     g_autoptr(qm_simulation) trial = qm__simulation_copy(*s);
     g_autoptr(GArray) moves = NULL;
 
-    for (guint i = 0; i < j->vms->len; i++)
-        qm__simulation_move(trial, j->vms->pdata[i], j->node);
+    QM_EACH_IN (const char, vm, j->vms)
+        qm__simulation_move(trial, vm, j->node);
     if (j->vms->len > 0 && !qm__simulation_step(trial, error))
         return false;
     moves = moves_of(j, trial, together ? NULL : j->vms, true);
@@ -431,11 +429,11 @@ qm__plan_undrain(const qm_planner *p, const char *node, GStrv vms,
     qm__simulation_standby(s, node, false);
     if (!qm__simulation_run(s, error))
         return false;
-    for (char **vm = vms; *vm != NULL; vm++) {
-        g_ptr_array_add(all, *vm);
-        if (qm__simulation_node(s, *vm) != NULL &&
-            !qm__simulation_runs_on(s, *vm, node))
-            g_ptr_array_add(j.vms, *vm);
+    QM_EACH_STRING (vm, vms) {
+        g_ptr_array_add(all, vm);
+        if (qm__simulation_node(s, vm) != NULL &&
+            !qm__simulation_runs_on(s, vm, node))
+            g_ptr_array_add(j.vms, vm);
     }
     if (!bring_back(&j, &s, together, &ret->moves, error))
         return false;

@@ -99,9 +99,9 @@ release(qm_simulation *s, const GPtrArray *vms, const GPtrArray *kept,
 {
     bool changed = false;
 
-    for (guint i = 0; i < vms->len; i++)
-        if (!qm__ids_contain(kept, vms->pdata[i])) {
-            qm__draft_release(qm__simulation_edit(s), vms->pdata[i]);
+    QM_EACH_IN (const char, vm, vms)
+        if (!qm__ids_contain(kept, vm)) {
+            qm__draft_release(qm__simulation_edit(s), vm);
             changed = true;
         }
     return !changed || qm__simulation_run(s, error);
@@ -149,10 +149,10 @@ qm__planner_release(qm_simulation **s, const GPtrArray *vms, GPtrArray *kept,
 
     if (!release(trial, vms, kept, error))
         return false;
-    for (guint i = 0; i < vms->len; i++)
-        if (g_strcmp0(qm__simulation_node(trial, vms->pdata[i]),
-                      qm__simulation_node(*s, vms->pdata[i])) != 0)
-            g_ptr_array_add(kept, vms->pdata[i]);
+    QM_EACH_IN (char, vm, vms)
+        if (g_strcmp0(qm__simulation_node(trial, vm),
+                      qm__simulation_node(*s, vm)) != 0)
+            g_ptr_array_add(kept, vm);
     if (kept->len > before)
         return release(*s, vms, kept, error);
     if (interrupts(qm__simulation_effects(trial),

@@ -212,10 +212,10 @@ qm__readiness_read(const qm_told *told, int64_t now)
     r->told = told;
     r->nodes = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
                                      (GDestroyNotify) g_hash_table_unref);
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++) {
-        const char *text = qm__told_get(told, *n, QM_TOLD_REHEARSALS, NULL);
+    QM_EACH_STRING (n, qm__told_nodes(told)) {
+        const char *text = qm__told_get(told, n, QM_TOLD_REHEARSALS, NULL);
 
-        g_hash_table_insert(r->nodes, g_strdup(*n),
+        g_hash_table_insert(r->nodes, g_strdup(n),
                             qm__rehearsals_parse(text, now));
     }
     return r;

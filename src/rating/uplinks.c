@@ -32,9 +32,9 @@ qm__uplinks_new(void)
 qm_uplink *
 qm__uplinks_find(const GPtrArray *uplinks, const char *network)
 {
-    for (guint i = 0; i < uplinks->len; i++)
-        if (strcmp(((qm_uplink *) uplinks->pdata[i])->network, network) == 0)
-            return uplinks->pdata[i];
+    QM_EACH_IN (qm_uplink, u, uplinks)
+        if (strcmp(u->network, network) == 0)
+            return u;
     return NULL;
 }
 
@@ -79,8 +79,8 @@ qm__uplinks_format(const GPtrArray *uplinks)
             json_builder_add_string_value(b, u->problem);
             json_builder_set_member_name(b, "vms");
             json_builder_begin_array(b);
-            for (guint v = 0; v < u->vms->len; v++)
-                json_builder_add_string_value(b, u->vms->pdata[v]);
+            QM_EACH_IN (const char, vm, u->vms)
+                json_builder_add_string_value(b, vm);
             json_builder_end_array(b);
         }
         json_builder_end_object(b);
@@ -144,9 +144,9 @@ qm__uplinks_problem(const qm_told *told, const char *node, const char *resource)
 {
     g_autoptr(GPtrArray) uplinks = uplinks_of(told, node);
 
-    for (guint i = 0; i < uplinks->len; i++)
-        if (affects(uplinks->pdata[i], resource))
-            return g_strdup(((qm_uplink *) uplinks->pdata[i])->problem);
+    QM_EACH_IN (qm_uplink, u, uplinks)
+        if (affects(u, resource))
+            return g_strdup(u->problem);
     return NULL;
 }
 

@@ -86,10 +86,10 @@ was_tried(const qm_told *told, const char *self, const char *resource)
 {
     g_autofree char *start = g_strconcat(resource, "#start_0", NULL);
 
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
-        if (strcmp(*n, self) != 0 &&
-            is(qm__told_get(told, *n, QM_TOLD_ELIGIBLE, resource), "last") &&
-            qm__told_get(told, *n, "fail-count-", start) != NULL)
+    QM_EACH_STRING (n, qm__told_nodes(told))
+        if (strcmp(n, self) != 0 &&
+            is(qm__told_get(told, n, QM_TOLD_ELIGIBLE, resource), "last") &&
+            qm__told_get(told, n, "fail-count-", start) != NULL)
             return true;
     return false;
 }

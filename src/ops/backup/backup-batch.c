@@ -239,14 +239,14 @@ find_vms(const runner *r, GPtrArray **ret, GError **error)
     if (r->batch->vms == NULL)
         return qm__vm_refs_all(r->ctx, ret, error);
     *ret = g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_ref_free);
-    for (char **vm = r->batch->vms; *vm != NULL; vm++) {
+    QM_EACH_STRING (vm, r->batch->vms) {
         g_autoptr(GError) why = NULL;
         qm_vm_ref *ref;
 
-        if (qm__vm_ref_find(r->ctx, *vm, &ref, &why))
+        if (qm__vm_ref_find(r->ctx, vm, &ref, &why))
             g_ptr_array_add(*ret, ref);
         else
-            r->batch->done(r->batch->opaque, *vm, &(qm_backup_result){0}, why);
+            r->batch->done(r->batch->opaque, vm, &(qm_backup_result){0}, why);
     }
     return true;
 }

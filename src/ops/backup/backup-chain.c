@@ -18,8 +18,8 @@ qm__chain_name(const char *dir, char **ret, GError **error)
 
     if (qm__file_may_exist(dir) && !qm__dir_list(dir, &names, error))
         return false;
-    for (char **name = names; name != NULL && *name != NULL; name++)
-        last = MAX(last, g_ascii_strtoull(*name, NULL, 10));
+    QM_EACH_STRING (name, names)
+        last = MAX(last, g_ascii_strtoull(name, NULL, 10));
     *ret = g_strdup_printf("%s/%" PRIu64 "-%s", dir, last + 1, time);
     return true;
 }
@@ -48,12 +48,12 @@ remove_files(const qm_backup_point *p, GError **error)
     if (!qm__file_remove(label, error) || !qm__file_remove(checkpoint, error) ||
         !qm__dir_list(p->dir, &names, error))
         return false;
-    for (char **name = names; *name != NULL; name++) {
-        g_autofree char *path = g_build_filename(p->dir, *name, NULL);
+    QM_EACH_STRING (name, names) {
+        g_autofree char *path = g_build_filename(p->dir, name, NULL);
 
-        if (((qm__point_number_of(*name) == p->number &&
-              !g_str_has_suffix(*name, QM_INCOMPLETE)) ||
-             g_pattern_match_simple("backup.inc.*.log", *name)) &&
+        if (((qm__point_number_of(name) == p->number &&
+              !g_str_has_suffix(name, QM_INCOMPLETE)) ||
+             g_pattern_match_simple("backup.inc.*.log", name)) &&
             !qm__file_remove(path, error))
             return false;
     }
@@ -121,10 +121,10 @@ clean_chain(const char *chain)
 
     if (!qm__dir_list(chain, &names, NULL))
         return;
-    for (char **name = names; *name != NULL; name++) {
-        g_autoptr(qm_backup_point) p = qm__point_of_file(chain, *name);
+    QM_EACH_STRING (name, names) {
+        g_autoptr(qm_backup_point) p = qm__point_of_file(chain, name);
 
-        if (p->number > 0 && g_str_has_suffix(*name, QM_INCOMPLETE))
+        if (p->number > 0 && g_str_has_suffix(name, QM_INCOMPLETE))
             qm__increment_end(p);
     }
 }
@@ -136,13 +136,13 @@ qm__chains_clean(const char *dir)
 
     if (!qm__dir_list(dir, &names, NULL))
         return;
-    for (char **name = names; *name != NULL; name++) {
-        g_autofree char *path = g_build_filename(dir, *name, NULL);
-        size_t digits = strspn(*name, G_CSET_DIGITS "-");
+    QM_EACH_STRING (name, names) {
+        g_autofree char *path = g_build_filename(dir, name, NULL);
+        size_t digits = strspn(name, G_CSET_DIGITS "-");
 
-        if (digits > 0 && strcmp(*name + digits, QM_PARTIAL) == 0)
+        if (digits > 0 && strcmp(name + digits, QM_PARTIAL) == 0)
             (void) qm__file_remove(path, NULL); /* else the next backup does */
-        else if ((*name)[digits] == '\0')
+        else if (name[digits] == '\0')
             clean_chain(path);
     }
 }

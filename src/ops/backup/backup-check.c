@@ -207,11 +207,11 @@ check_once(qm_checker *c, const char *path, const qm_listed_file *entry,
 static bool
 check_listed(qm_checker *c, const char *dir, GStrv list, GError **error)
 {
-    for (; list != NULL && *list != NULL; list++) {
+    QM_EACH_STRING (word, list) {
         g_autofree char *path = NULL;
         qm_listed_file file;
 
-        (void) qm__listed_file_parse(*list, &file); /* the label was valid */
+        (void) qm__listed_file_parse(word, &file); /* the label was valid */
         path = g_build_filename(dir, file.name, NULL);
         if (!check_once(c, path, &file, NULL, error))
             return false;

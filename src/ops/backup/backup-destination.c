@@ -81,10 +81,10 @@ fstab_expects_mount(const qm_destination *d)
 static char *
 first_mark(GStrv names)
 {
-    for (; names != NULL && *names != NULL; names++)
-        if (g_str_has_prefix(*names, MARK) &&
-            g_uuid_string_is_valid(*names + strlen(MARK)))
-            return g_strdup(*names + strlen(MARK));
+    QM_EACH_STRING (name, names)
+        if (g_str_has_prefix(name, MARK) &&
+            g_uuid_string_is_valid(name + strlen(MARK)))
+            return g_strdup(name + strlen(MARK));
     return NULL;
 }
 
@@ -100,8 +100,8 @@ consult(search *x, const char *vm, const qm_data_note *note)
         return used && x->names != NULL && qm__strv_has(x->names, vm) &&
                !fstab_expects_mount(x->d);
     }
-    for (char **entry = note->destinations; *entry != NULL; entry++) {
-        g_auto(GStrv) f = g_strsplit(*entry, "\t", FIELDS);
+    QM_EACH_STRING (entry, note->destinations) {
+        g_auto(GStrv) f = g_strsplit(entry, "\t", FIELDS);
         g_autofree char *mark = g_strconcat(MARK, f[ID], NULL);
 
         if (g_strv_length(f) != FIELDS)
@@ -212,15 +212,15 @@ qm__destination_remember(const qm_destination *d, const char *node,
     size_t bytes = strlen(newest);
 
     qm__strv_append(&note->destinations, newest);
-    for (char **entry = old; entry != NULL && *entry != NULL; entry++) {
-        g_auto(GStrv) f = g_strsplit(*entry, "\t", FIELDS);
+    QM_EACH_STRING (entry, old) {
+        g_auto(GStrv) f = g_strsplit(entry, "\t", FIELDS);
 
         /* Entries from before a change of the mount points are obsolete. */
-        if (g_strv_length(f) == FIELDS && strcmp(*entry, newest) != 0 &&
+        if (g_strv_length(f) == FIELDS && strcmp(entry, newest) != 0 &&
             !lacks_mount(d, f[MOUNT]) &&
             (strcmp(f[PATH], d->dir) != 0 || strcmp(f[MOUNT], d->mount) == 0) &&
-            (bytes += strlen(*entry)) <= LIST_MAX)
-            qm__strv_append(&note->destinations, *entry);
+            (bytes += strlen(entry)) <= LIST_MAX)
+            qm__strv_append(&note->destinations, entry);
     }
 }
 

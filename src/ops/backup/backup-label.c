@@ -12,6 +12,7 @@
 #include "base/crc32c.h"
 #include "base/fail.h"
 #include "base/key-file.h"
+#include "pacemaker/model/list.h"
 
 #define LABEL_VERSION 1
 #define GROUP         "backup"
@@ -87,8 +88,8 @@ is_file_list(GStrv list)
 {
     qm_listed_file file;
 
-    for (; list != NULL && *list != NULL; list++)
-        if (!qm__listed_file_parse(*list, &file))
+    QM_EACH_STRING (word, list)
+        if (!qm__listed_file_parse(word, &file))
             return false;
     return true;
 }
@@ -122,8 +123,8 @@ qm__backup_label_is_due(const qm_backup_label *label, int64_t now_us)
     uint64_t bytes = 0;
     qm_listed_file file;
 
-    for (char **entry = label->data; entry != NULL && *entry != NULL; entry++)
-        if (qm__listed_file_parse(*entry, &file))
+    QM_EACH_STRING (entry, label->data)
+        if (qm__listed_file_parse(entry, &file))
             bytes += file.size;
     return label->verified_us <= 0 || label->verified_us > now_us ||
            (uint64_t) ((now_us - label->verified_us) / G_TIME_SPAN_HOUR) >=

@@ -167,14 +167,14 @@ read_chain(const char *dir, GStrv names, GPtrArray *points, GError **error)
     if (!labelled && has_name(names, "*.diff.*.data"))
         return qm__refuse(
             error, "%s has differential backups: use virtnbdrestore", dir);
-    for (char **name = names; *name != NULL; name++) {
-        g_autoptr(qm_backup_point) p = qm__point_of_file(dir, *name);
-        g_autofree char *path = g_build_filename(dir, *name, NULL);
+    QM_EACH_STRING (name, names) {
+        g_autoptr(qm_backup_point) p = qm__point_of_file(dir, name);
+        g_autofree char *path = g_build_filename(dir, name, NULL);
         struct stat st;
 
         /* Release 0.3.0 left failed increments behind, without a label. */
-        if (!stands_for(*name, p, names) ||
-            (old && g_str_has_suffix(*name, ".xml")))
+        if (!stands_for(name, p, names) ||
+            (old && g_str_has_suffix(name, ".xml")))
             continue;
         if (labelled && !read_label(p, error))
             return false;
@@ -192,13 +192,13 @@ read_chain(const char *dir, GStrv names, GPtrArray *points, GError **error)
 static bool
 read_chains(const char *dir, GStrv names, GPtrArray *points, GError **error)
 {
-    for (; *names != NULL; names++) {
-        g_autofree char *chain = g_build_filename(dir, *names, NULL);
+    QM_EACH_STRING (name, names) {
+        g_autofree char *chain = g_build_filename(dir, name, NULL);
         g_autoptr(GError) why = NULL;
         g_auto(GStrv) files = NULL;
         qm_backup_point *p;
 
-        if (!g_regex_match_simple("^\\d+(-\\d+)+$", *names, G_REGEX_RAW, 0) ||
+        if (!g_regex_match_simple("^\\d+(-\\d+)+$", name, G_REGEX_RAW, 0) ||
             (qm__dir_list(chain, &files, &why) &&
              read_chain(chain, files, points, &why)))
             continue;

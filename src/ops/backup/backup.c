@@ -76,12 +76,12 @@ read_lineage(backup *b, char **ret, GError **error)
             return false;
         g_string_append_printf(text, " %s:%" PRIu64, d->target, size);
     }
-    for (char **c = checkpoints; *c != NULL; c++) {
-        g_autofree char *name = qm__object_name(*c);
+    QM_EACH_STRING (c, checkpoints) {
+        g_autofree char *name = qm__object_name(c);
 
         b->copy |= name == NULL || !g_str_has_prefix(name, QM_CHECKPOINT);
         g_string_append_printf(text, " %" PRIu64,
-                               qm__xml_query_number(*c, "/*/creationTime"));
+                               qm__xml_query_number(c, "/*/creationTime"));
     }
     *ret = g_string_free(g_steal_pointer(&text), FALSE);
     return true;

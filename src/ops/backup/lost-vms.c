@@ -185,9 +185,9 @@ map_nodes(GStrv map, const qm_cib *cib, const char *settings)
     g_auto(GStrv) names = qm__xml_query_all(settings, QM_SETTINGS_NODES);
     GStrv pairs = NULL;
 
-    for (char **old = names; *old != NULL; old++) {
-        g_autofree char *prefix = g_strconcat(*old, "=", NULL), *pair = NULL;
-        const char *new = *old;
+    QM_EACH_STRING (old, names) {
+        g_autofree char *prefix = g_strconcat(old, "=", NULL), *pair = NULL;
+        const char *new = old;
         char **m = map;
 
         while (m != NULL && *m != NULL &&
@@ -249,15 +249,15 @@ qm__lost_vms_find(qm_session *s, const qm_restore_all_request *request,
     if (!qm__dir_list(request->dir, &names, error) ||
         !qm__vm_reports_all(s->ctx, &present, error))
         return false;
-    for (char **name = request->exclude; name != NULL && *name != NULL; name++)
-        if (!qm__strv_has(names, *name))
+    QM_EACH_STRING (name, request->exclude)
+        if (!qm__strv_has(names, name))
             return qm__fail_usage(error, "%s has no VM %s to exclude",
-                                  request->dir, *name);
-    for (char **name = names; *name != NULL; name++)
-        if (**name != '.' &&
+                                  request->dir, name);
+    QM_EACH_STRING (name, names)
+        if (*name != '.' &&
             (request->exclude == NULL ||
-             !qm__strv_has(request->exclude, *name)) &&
-            (found = read_vm(s, request->dir, *name)) != NULL)
+             !qm__strv_has(request->exclude, name)) &&
+            (found = read_vm(s, request->dir, name)) != NULL)
             g_ptr_array_add(vms, found);
     if (vms->len == 0)
         return qm__fail(error, QM_ERROR_NOT_FOUND, "%s has no backups",

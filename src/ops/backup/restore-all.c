@@ -161,9 +161,9 @@ check_vm(job *j, const qm_cib *cib, qm_lost_vm *vm, GError **error)
     vm->as.name = vm->name;
     vm->as.pool = j->request->pool;
     vm->as.force = j->request->force;
-    for (char **node = nodes; *node != NULL; node++)
-        if (qm__cib_node(cib, *node) == NULL)
-            add_missing(&j->others, vm, *node,
+    QM_EACH_STRING (node, nodes)
+        if (qm__cib_node(cib, node) == NULL)
+            add_missing(&j->others, vm, node,
                         " is not a node of this cluster; see --map-node");
     if (vm->state == QM_LOST_MISSING)
         (void) plan_vm(j, vm, &plan, &vm->error);
@@ -188,8 +188,8 @@ plan_all(job *j, GError **error)
         !qm__lost_vms_find(s, j->request, cib, &j->result->vms, error))
         return false;
     j->result->scheduled = qm__backup_schedule_read(cib, &schedule);
-    for (char **disk = j->request->disks; disk != NULL && *disk != NULL; disk++)
-        if (!assign_disk(j, *disk, error))
+    QM_EACH_STRING (disk, j->request->disks)
+        if (!assign_disk(j, disk, error))
             return false;
     QM_EACH_IN (qm_lost_vm, vm, j->result->vms)
         if (!qm__session_poll(s, error) ||
@@ -280,12 +280,12 @@ warn_of_omissions(const job *j, const qm_cib *cib, const qm_lost_vm *vm)
     g_auto(GStrv) ids =
         qm__xml_query_all(vm->settings, "/*/@group | /*/constraints/*/@id");
 
-    for (char **id = ids; *id != NULL; id++)
-        if (!g_hash_table_contains(cib->ids, *id))
+    QM_EACH_STRING (id, ids)
+        if (!g_hash_table_contains(cib->ids, id))
             qm__op_warn(j->session.ctx,
                         "%s: its constraint or group %s was not restored; see "
                         "%s/%s/" QM_SETTINGS_FILE,
-                        vm->name, *id, j->request->dir, vm->name);
+                        vm->name, id, j->request->dir, vm->name);
 }
 
 /* In one update, so that Pacemaker keeps their order. */
@@ -317,8 +317,8 @@ run(job *j, GError **error)
     g_autoptr(qm_cib) cib = NULL;
 
     j->session.entry = qm__op_register("restore", j->request->dir);
-    for (char **id = interrupted; id != NULL && *id != NULL; id++)
-        (void) qm__protect_recover(ctx, *id, NULL); /* else its plan fails */
+    QM_EACH_STRING (id, interrupted)
+        (void) qm__protect_recover(ctx, id, NULL); /* else its plan fails */
     if (!plan_all(j, error) || !restore_each(j, error) ||
         !qm__op_cib(ctx, &cib, error))
         return false;

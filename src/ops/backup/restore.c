@@ -57,10 +57,10 @@ original_is_gone(const qm_op_context *ctx, const qm_domxml *original)
 
     if (!qm__vm_refs_all(ctx, &all, NULL))
         return false;
-    for (guint i = 0; i < all->len; i++) {
+    QM_EACH_IN (const qm_vm_ref, other, all) {
         g_autoptr(qm_vault) vault = NULL;
 
-        if (!qm__vm_ref_open(ctx, all->pdata[i], 0, &vault, NULL) ||
+        if (!qm__vm_ref_open(ctx, other, 0, &vault, NULL) ||
             memcmp(qm_vault_get_info(vault)->uuid, original->uuid,
                    QM_UUID_LEN) == 0)
             return false;
@@ -148,13 +148,13 @@ check_storage(restore *r, GStrv spoiled, GError **error)
 {
     const qm_session *s = &r->session;
 
-    for (; spoiled != NULL && *spoiled != NULL; spoiled++)
-        if (qm__disks_find(s->disks, *spoiled) != NULL &&
-            qm__disks_find(r->backup.disks, *spoiled) == NULL)
+    QM_EACH_STRING (name, spoiled)
+        if (qm__disks_find(s->disks, name) != NULL &&
+            qm__disks_find(r->backup.disks, name) == NULL)
             return qm__refuse(
                 error,
                 "disk %s is only partly restored, and this backup lacks it",
-                *spoiled);
+                name);
     QM_EACH_IN (const qm_disk, l, s->layers)
         if (!qm__layer_is_file(l) &&
             qm__layer_at_depth(s->layers, l->target, 1) != NULL)
@@ -367,8 +367,8 @@ swap(restore *r, GError **error)
                         "%s: its snapshots are now only in the replaced files",
                         s->name);
     g_ptr_array_set_size(s->snapshots, 0);
-    for (char **path = r->kept; path != NULL && *path != NULL; path++)
-        qm__strv_append(&qm__session_note(s)->data.kept, *path);
+    qm__strv_extend(&qm__session_note(s)->data.kept,
+                    (const char *const *) r->kept);
     qm__journal_add(&r->journal, QM_STEP_GENID, genid, NULL, NULL);
     g_clear_pointer(&r->staged, g_strfreev);
     return qm__session_commit(s, g_steal_pointer(&r->journal), error);
@@ -442,8 +442,8 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
                   ? restore_as_new(&r, error)
                   : restore_in_place(&r, error);
 
-    for (char **path = r.staged; path != NULL && *path != NULL; path++)
-        (void) qm__file_remove(*path, NULL); /* else the next restore does */
+    QM_EACH_STRING (path, r.staged)
+        (void) qm__file_remove(path, NULL); /* else the next restore does */
     qm__overwrite_clear(&r.overwrite);
     qm__session_close(&r.session);
     qm__backup_contents_clear(&r.backup);

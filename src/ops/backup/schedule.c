@@ -14,9 +14,9 @@ qm__schedule_nodes(const qm_cib *cib)
     g_autoptr(qm_told) told = qm__told_read(cib);
     GStrv nodes = g_new0(char *, 1);
 
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
-        if (qm__told_is_online(told, *n) && qm__told_has_daemon(told, *n))
-            qm__strv_append(&nodes, *n);
+    QM_EACH_STRING (n, qm__told_nodes(told))
+        if (qm__told_is_online(told, n) && qm__told_has_daemon(told, n))
+            qm__strv_append(&nodes, n);
     return nodes;
 }
 
@@ -40,9 +40,9 @@ warn_of_gaps(const qm_op_context *ctx, const qm_cib *cib,
     g_autoptr(qm_told) told = qm__told_read(cib);
     g_auto(GStrv) able = qm__schedule_nodes(cib);
 
-    for (char **vm = s->exclude; *vm != NULL; vm++)
-        if (qm__cib_primitive(cib, *vm) == NULL)
-            qm__op_warn(ctx, "the cluster has no resource %s to exclude", *vm);
+    QM_EACH_STRING (vm, s->exclude)
+        if (qm__cib_primitive(cib, vm) == NULL)
+            qm__op_warn(ctx, "the cluster has no resource %s to exclude", vm);
     QM_EACH (r, cib->primitives) {
         const char *node = r->vm ? qm__told_where(told, r->id) : NULL;
 

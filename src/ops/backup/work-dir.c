@@ -13,6 +13,7 @@
 #include "base/fd.h"
 #include "base/share-files.h"
 #include "base/share.h"
+#include "pacemaker/model/list.h"
 
 /* Any user can create such a name. */
 static void
@@ -43,9 +44,9 @@ qm__work_dir_make(qm_work_dir *work, GError **error)
         return true;
     if (!qm__dir_list(parent, &names, error))
         return false;
-    for (char **name = names; *name != NULL; name++)
-        if (g_str_has_prefix(*name, prefix))
-            remove_if_orphaned(parent, *name, *name + strlen(prefix));
+    QM_EACH_STRING (name, names)
+        if (g_str_has_prefix(name, prefix))
+            remove_if_orphaned(parent, name, name + strlen(prefix));
     if (g_mkdtemp(path) != NULL)
         dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (dir < 0 || fchmod(dir, 0711) != 0)

@@ -159,10 +159,10 @@ qm__preflight_disks(const qm_op_context *ctx, unsigned flags,
 
     if (!qm__attached_disks_check_vault(dom, vault, error))
         return false;
-    for (guint i = 0; i < dom->disks->len; i++) {
+    QM_EACH_IN (const qm_disk, disk, dom->disks) {
         qm_disk_check *check = g_new0(qm_disk_check, 1);
 
-        check->disk = dom->disks->pdata[i];
+        check->disk = disk;
         g_ptr_array_add(checks, check);
         if (!check_disk(ctx, flags, check, vault, error))
             return qm__fail_prefixed(

@@ -130,17 +130,16 @@ find_vms(verification *v, const char *const *names, GError **error)
 
     if (names[0] == NULL && !qm__vm_refs_all(v->ctx, &all, error))
         return false;
-    for (guint i = 0; all != NULL && i < all->len; i++)
-        add_vm(v, ((const qm_vm_ref *) all->pdata[i])->resource);
-    for (; *names != NULL; names++) {
+    QM_EACH_IN (const qm_vm_ref, each, all)
+        add_vm(v, each->resource);
+    QM_EACH_STRING (name, names) {
         g_autoptr(qm_vm_ref) ref = NULL;
 
-        if (!qm__vm_ref_find(v->ctx, *names, &ref, error))
+        if (!qm__vm_ref_find(v->ctx, name, &ref, error))
             return false;
         if (ref->resource == NULL)
             return qm__fail_usage(
-                error, "%s: name the VM or its resource, not its vault",
-                *names);
+                error, "%s: name the VM or its resource, not its vault", name);
         add_vm(v, ref->resource);
     }
     return true;
@@ -149,10 +148,10 @@ find_vms(verification *v, const char *const *names, GError **error)
 static bool
 plan(verification *v, const char *only, GError **error)
 {
-    for (const char *const *n = qm__told_nodes(v->now.told); *n != NULL; n++)
-        if (only != NULL ? strcmp(*n, only) == 0
-                         : qm__told_is_online(v->now.told, *n))
-            g_ptr_array_add(v->nodes, g_strdup(*n));
+    QM_EACH_STRING (n, qm__told_nodes(v->now.told))
+        if (only != NULL ? strcmp(n, only) == 0
+                         : qm__told_is_online(v->now.told, n))
+            g_ptr_array_add(v->nodes, g_strdup(n));
     if (only != NULL && v->nodes->len == 0)
         return qm__fail(error, QM_ERROR_NOT_FOUND,
                         "the cluster has no node \"%s\"", only);

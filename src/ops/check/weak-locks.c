@@ -89,8 +89,8 @@ qm__weak_texts(const char *vm, const char *xml, const char *vault)
 
     if (vault != NULL)
         qm__weak_add(list, vm, vault, NULL);
-    for (char **f = files; f != NULL && *f != NULL; f++)
-        qm__weak_add(list, vm, *f, NULL);
+    QM_EACH_STRING (f, files)
+        qm__weak_add(list, vm, f, NULL);
     QM_EACH_IN (const qm_weak_mount, m, list) {
         g_autofree char *text = qm__weak_text(m);
 
@@ -106,6 +106,6 @@ qm__weak_warn(const qm_op_context *ctx, const char *vm, const char *xml,
 {
     g_autoptr(GPtrArray) texts = qm__weak_texts(vm, xml, vault);
 
-    for (guint i = 0; i < texts->len; i++)
-        qm__op_warn(ctx, "%s", (const char *) texts->pdata[i]);
+    QM_EACH_IN (const char, text, texts)
+        qm__op_warn(ctx, "%s", text);
 }

@@ -49,14 +49,14 @@ read_nodes(const qm_op_context *ctx, bool force, const qm_cib *cib,
     g_autoptr(qm_told) told = qm__told_read(cib);
     g_autoptr(GString) missing = g_string_new(NULL);
 
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++) {
-        const char *line = qm__told_get(told, *n, QM_TOLD_CPU, NULL);
+    QM_EACH_STRING (n, qm__told_nodes(told)) {
+        const char *line = qm__told_get(told, n, QM_TOLD_CPU, NULL);
 
         if (line == NULL)
             g_string_append_printf(missing, "%s%s",
-                                   missing->len > 0 ? ", " : "", *n);
-        else if (add_node(cpus, type, *n, line, error))
-            qm__strv_append(nodes, *n);
+                                   missing->len > 0 ? ", " : "", n);
+        else if (add_node(cpus, type, n, line, error))
+            qm__strv_append(nodes, n);
         else
             return false;
     }

@@ -126,10 +126,10 @@ qm__vm_statuses_read(const qm_op_context *ctx, const qm_snapshot *scene,
     GArray *statuses = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
 
     g_array_set_clear_func(statuses, (GDestroyNotify) qm__vm_status_clear);
-    for (guint i = 0; i < vms->len; i++) {
+    QM_EACH_IN (const qm_vm_report, vm, vms) {
         qm_vm_status status;
 
-        qm__vm_status_read(scene, vms->pdata[i], qm__op_deadline(ctx), &status);
+        qm__vm_status_read(scene, vm, qm__op_deadline(ctx), &status);
         g_array_append_val(statuses, status);
     }
     return statuses;

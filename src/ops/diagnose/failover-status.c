@@ -93,18 +93,16 @@ add_nodes(qm_failover_status *status, const qm_snapshot *s,
         qm__blockers_of_failover(s->cib, s->monitor, resource);
 
     status->general = true;
-    for (const char *const *name = qm__told_nodes(s->told); *name != NULL;
-         name++) {
-        const qm_rehearsal *r =
-            qm__readiness_get(s->readiness, *name, resource);
+    QM_EACH_STRING (name, qm__told_nodes(s->told)) {
+        const qm_rehearsal *r = qm__readiness_get(s->readiness, name, resource);
         const qm_blocker *b =
-            qm__same(*name, next) ? NULL : blocker_for(blockers, *name);
+            qm__same(name, next) ? NULL : blocker_for(blockers, name);
         qm_failover_node n = {
             .time = r->time, .conclusive = r->state != QM_REHEARSAL_UNVERIFIED};
 
-        if (qm__same(*name, status->owner))
+        if (qm__same(name, status->owner))
             continue;
-        n.node = g_strdup(*name);
+        n.node = g_strdup(name);
         n.inspected = g_strdup(r->inspected);
         if (b == NULL) {
             evaluate(s, resource, &n);

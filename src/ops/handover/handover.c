@@ -49,8 +49,8 @@ qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
     g_ptr_array_add(argv, (gpointer) action);
     g_ptr_array_add(argv, (gpointer) resource);
     g_ptr_array_add(argv, seconds);
-    for (; params != NULL && *params != NULL; params++)
-        g_ptr_array_add(argv, (gpointer) *params);
+    QM_EACH_STRING (param, params)
+        g_ptr_array_add(argv, (gpointer) param);
     g_ptr_array_add(argv, NULL);
     if (!qm__spawn((const char *const *) argv->pdata,
                    qm__deadline_in(most * QM_S), &code, &out, &err, error))

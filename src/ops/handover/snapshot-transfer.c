@@ -54,18 +54,18 @@ define_all(const qm_op_context *ctx, qm_vm *vm, const qm_source_note *note,
 {
     g_auto(GStrv) snapshots = qm__snapshots_unpack(note->snapshots);
 
-    for (char **s = snapshots; *s != NULL; s++) {
-        g_autofree char *released = qm__snapshot_release(*s, xml);
+    QM_EACH_STRING (s, snapshots) {
+        g_autofree char *released = qm__snapshot_release(s, xml);
         g_autoptr(GError) why = NULL;
 
         if (!qm__vm_know_snapshot(vm, released, qm__op_deadline(ctx), &why))
             qm__op_warn(ctx, "libvirt no longer lists a snapshot: %s",
                         why->message);
     }
-    for (char **c = note->checkpoints; *c != NULL; c++) {
+    QM_EACH_STRING (c, note->checkpoints) {
         g_autoptr(GError) why = NULL;
 
-        if (!qm__vm_know_checkpoint(vm, *c, qm__op_deadline(ctx), &why))
+        if (!qm__vm_know_checkpoint(vm, c, qm__op_deadline(ctx), &why))
             qm__op_warn(ctx, "the next backup must be a full one: %s",
                         why->message);
     }

@@ -64,7 +64,7 @@ qm__fencing_reports_fenced(const GPtrArray *reports)
 {
     unsigned n = 0;
 
-    for (guint i = 0; reports != NULL && i < reports->len; i++)
-        n += ((const qm_fencing_report *) reports->pdata[i])->unfenced == NULL;
+    QM_EACH_IN (const qm_fencing_report, r, reports)
+        n += r->unfenced == NULL;
     return n;
 }

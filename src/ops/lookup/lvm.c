@@ -10,6 +10,7 @@
 #include "base/spawn.h"
 #include "lvm.h"
 #include "base/share.h"
+#include "pacemaker/model/list.h"
 
 /* @device: as realpath() returns it.  NULL: it is not the device mapper's. */
 static char *
@@ -62,8 +63,8 @@ qm__volume_groups_parse(const char *text)
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
 
-    for (char **line = lines; *line != NULL; line++) {
-        g_auto(GStrv) fields = g_strsplit(g_strstrip(*line), ":", 3);
+    QM_EACH_STRING (line, lines) {
+        g_auto(GStrv) fields = g_strsplit(g_strstrip(line), ":", 3);
 
         if (g_strv_length(fields) == 3)
             g_hash_table_insert(

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "base/cause.h"
 #include "node-failures.h"
+#include "base/each.h"
 
 void
 qm__node_failure_free(gpointer data)
@@ -30,9 +31,8 @@ qm__node_failure_new(const char *node, const char *action, const char *reason)
 bool
 qm__failures_have_node(const GPtrArray *failures, const char *node)
 {
-    for (guint i = 0; i < failures->len; i++)
-        if (strcmp(((const qm_node_failure *) failures->pdata[i])->node,
-                   node) == 0)
+    QM_EACH_IN (const qm_node_failure, f, failures)
+        if (strcmp(f->node, node) == 0)
             return true;
     return false;
 }

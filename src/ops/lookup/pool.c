@@ -114,8 +114,8 @@ holds_disk(const qm_pool *pool, const char *xml)
         QM_EACH_IN (const qm_disk, disk, layers)
             if (strcmp(disk->kind, kind) == 0)
                 return true;
-    for (char **file = files; file != NULL && *file != NULL; file++)
-        if (shares_mount(pool, *file))
+    QM_EACH_STRING (file, files)
+        if (shares_mount(pool, file))
             return true;
     return false;
 }
@@ -130,10 +130,9 @@ qm__pool_choose(const GPtrArray *pools, const char *name, const char *xml,
 
     if (name != NULL)
         return qm__pool_require(pools, name, error);
-    for (guint i = 0; i < pools->len; i++) {
-        if (pools->len == 1 ||
-            (xml != NULL && holds_disk(pools->pdata[i], xml))) {
-            found = pools->pdata[i];
+    QM_EACH_IN (const qm_pool, pool, pools) {
+        if (pools->len == 1 || (xml != NULL && holds_disk(pool, xml))) {
+            found = pool;
             n++;
         }
     }
@@ -198,10 +197,10 @@ qm__pool_vaults(const qm_op_context *ctx, const qm_pool *pool,
         !qm__pool_names(&login.params, suffix, qm__op_deadline(ctx), &names,
                         error))
         return qm__fail_prefixed(error, "vault pool %s: ", pool->name);
-    for (char **name = names; *name != NULL; name++) {
-        g_autofree char *address = qm__pool_address(pool->address, *name);
+    QM_EACH_STRING (name, names) {
+        g_autofree char *address = qm__pool_address(pool->address, name);
 
-        if (**name != '.')
+        if (*name != '.')
             g_strv_builder_add(addresses, address);
     }
     *ret = g_strv_builder_end(addresses);
@@ -235,10 +234,10 @@ read_pool(const qm_op_context *ctx, const qm_pool *pool, const GPtrArray *vms,
         !qm__vault_inspect(&login.params, qm__op_deadline(ctx), &space, error))
         return false;
     r->free = space.bytes;
-    for (char **a = addresses; *a != NULL; a++)
-        if (!has_resource(vms, *a))
+    QM_EACH_STRING (a, addresses)
+        if (!has_resource(vms, a))
             g_ptr_array_add(r->orphans, qm__vm_report_new(qm__vm_ref_new(
-                                            NULL, *a, ctx->connect)));
+                                            NULL, a, ctx->connect)));
     qm__vm_reports_read(ctx, r->orphans);
     return true;
 }

@@ -209,8 +209,8 @@ qm__read_in_parallel(const qm_op_context *ctx, GFunc read_one, GPtrArray *items)
         return;
     }
     pool = g_thread_pool_new(read_one, (gpointer) ctx, AT_ONCE, FALSE, NULL);
-    for (guint i = 0; i < items->len; i++)
-        (void) g_thread_pool_push(pool, items->pdata[i], NULL);
+    QM_EACH_IN (void, item, items)
+        (void) g_thread_pool_push(pool, item, NULL);
     g_thread_pool_free(pool, FALSE, TRUE);
 }
 

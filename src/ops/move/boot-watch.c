@@ -44,8 +44,8 @@ warn_of_media(const qm_op_context *ctx, const char *resource, const char *cause)
 {
     g_auto(GStrv) ejections = qm__cause_ejections(cause);
 
-    for (char **text = ejections; *text != NULL; text++)
-        qm__op_warn(ctx, "%s: %s", resource, *text);
+    QM_EACH_STRING (text, ejections)
+        qm__op_warn(ctx, "%s: %s", resource, text);
 }
 
 /* @ret_cause: of the boot, or of the stop before it; NULL: it was not booted.
@@ -62,11 +62,11 @@ find_boot(const qm_op_context *ctx, const char *resource, uint64_t since,
         !qm__op_vault_contents(ctx, ref, QM_CONTENTS_HISTORY, &c, error))
         return false;
     *ret_cause = NULL;
-    for (char **text = c.history; text != NULL && *text != NULL; text++) {
+    QM_EACH_STRING (text, c.history) {
         g_autofree char *cause = NULL;
         qm_history h;
 
-        if (!qm__vault_history_entry(*text, &h, &cause, error))
+        if (!qm__vault_history_entry(text, &h, &cause, error))
             return false;
         if (h.sequence <= since)
             continue;

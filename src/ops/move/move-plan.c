@@ -186,8 +186,8 @@ check_all(const qm_op_context *ctx, qm_move_plan *p)
         add_check(p, "storage", false, "%s", stalled->message);
     if (network != NULL)
         add_check(p, "network", true, "%s", network);
-    for (char **address = l->displays; *address != NULL; address++) {
-        g_autofree char *text = qm__display_text(*address);
+    QM_EACH_STRING (address, l->displays) {
+        g_autofree char *text = qm__display_text(address);
 
         add_check(p, "display", true, "%s", text);
     }

@@ -156,11 +156,11 @@ qm__op_acknowledge(char *const *ids, unsigned *ret_count, GError **error)
     int64_t now = g_get_real_time();
     unsigned count = 0;
 
-    for (char *const *id = ids; *id != NULL; id++)
-        if (!exists(incidents, *id))
+    QM_EACH_STRING (id, ids)
+        if (!exists(incidents, id))
             return qm__fail(error, QM_ERROR_NOT_FOUND,
                             "there is no incident %s: see quickmig incidents",
-                            *id);
+                            id);
     QM_EACH_IN (const qm_incident, incident, incidents) {
         const qm_ev *last = incident->last_problem;
         g_autoptr(qm_ev) ev =

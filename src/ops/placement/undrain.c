@@ -83,8 +83,8 @@ move_together(const undrain *u, GStrv vms)
     bool idle = false;
 
     if (pin(u, vms, &plan, &p, &why)) {
-        for (char **vm = vms; *vm != NULL; vm++)
-            memory += qm__cib_vm_memory(p->cib, *vm);
+        QM_EACH_STRING (vm, vms)
+            memory += qm__cib_vm_memory(p->cib, vm);
         idle = qm__await_idle(
             u->ctx,
             qm__deadline_in(qm__move_time(u->ctx->move_timeout, memory, 0) *
@@ -110,15 +110,15 @@ move_all(undrain *u, const qm_node_plan *plan, const qm_status *state)
     g_autoptr(GArray) batch = qm__batch_new();
     g_auto(GStrv) together = NULL;
 
-    for (char **id = u->recorded; *id != NULL; id++) {
-        const qm_planned_move *m = qm__node_plan_find(plan, *id);
+    QM_EACH_STRING (id, u->recorded) {
+        const qm_planned_move *m = qm__node_plan_find(plan, id);
 
-        if (!is_elsewhere(u, state, *id))
+        if (!is_elsewhere(u, state, id))
             continue;
         if (m != NULL && m->pinned)
-            g_strv_builder_add(builder, *id);
+            g_strv_builder_add(builder, id);
         else
-            qm__batch_add(batch, &u->request->batch.each, *id, u->node);
+            qm__batch_add(batch, &u->request->batch.each, id, u->node);
     }
     together = g_strv_builder_end(builder);
     qm__op_begin_changes(u->ctx);

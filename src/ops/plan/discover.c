@@ -101,7 +101,7 @@ qm__op_discover(const qm_op_context *ctx, char **uris, qm_discovery *ret)
     if (uris[0] == NULL)
         read_hypervisor(ctx, ctx->connect != NULL ? ctx->connect : LOCAL_URI,
                         ret);
-    for (char **uri = uris; *uri != NULL; uri++)
-        read_hypervisor(ctx, *uri, ret);
+    QM_EACH_STRING (uri, uris)
+        read_hypervisor(ctx, uri, ret);
     read_cluster(ctx, ret);
 }

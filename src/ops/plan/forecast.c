@@ -30,12 +30,12 @@ take_history(qm_move_survey *l, GStrv history, GError **error)
 {
     qm_history saving = {0};
 
-    for (; history != NULL && *history != NULL; history++) {
+    QM_EACH_STRING (line, history) {
         g_autofree char *cause = NULL;
         qm_history entry;
         const qm_history *h = &entry;
 
-        if (!qm__vault_history_entry(*history, &entry, &cause, error))
+        if (!qm__vault_history_entry(line, &entry, &cause, error))
             return false;
         if (h->to == QM_STATE_SAVING)
             saving = *h;

@@ -190,17 +190,16 @@ qm__op_hosts(const qm_op_context *ctx, const char *vm, qm_hosts_result *ret,
     qm__move_survey_query_qemu(ctx, l);
     ret->nodes = g_array_new(FALSE, FALSE, sizeof(qm_node_rating));
     g_array_set_clear_func(ret->nodes, clear_node);
-    for (const char *const *node = qm__told_nodes(l->told); *node != NULL;
-         node++) {
+    QM_EACH_STRING (node, qm__told_nodes(l->told)) {
         qm_node_rating h;
 
-        rate_node(l, *node, &h);
+        rate_node(l, node, &h);
         g_array_append_val(ret->nodes, h);
     }
     if (l->planner != NULL && !simulate_all(ctx, ret, error))
         return false;
-    for (guint i = 0; i < ret->nodes->len; i++)
-        forecast(l, &g_array_index(ret->nodes, qm_node_rating, i));
+    QM_EACH_ITEM (qm_node_rating, h, ret->nodes)
+        forecast(l, h);
     g_array_sort(ret->nodes, best_first);
     return true;
 }

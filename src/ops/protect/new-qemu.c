@@ -40,8 +40,8 @@ has_other_node(const qm_cib *cib, const char *self)
 {
     g_autoptr(qm_told) told = qm__told_read(cib);
 
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
-        if (!qm__same(*n, self) && qm__told_is_online(told, *n))
+    QM_EACH_STRING (n, qm__told_nodes(told))
+        if (!qm__same(n, self) && qm__told_is_online(told, n))
             return true;
     return false;
 }

@@ -71,9 +71,8 @@ list_steps(const qm_protect_result *p)
             p->rate > 0 ? speed : "100 MB/s",
             p->rate > 0 ? "half of what was measured"
                         : "nothing is measured yet");
-    for (char **change = p->changes; change != NULL && *change != NULL;
-         change++)
-        add(steps, "%s", *change);
+    QM_EACH_STRING (change, p->changes)
+        add(steps, "%s", change);
     add_ties(steps, p->plan->ties);
     if (qm__protect_boots(p))
         add(steps, "start the VM, which is off now");

@@ -135,8 +135,8 @@ warn_about_host(const protection *p)
         qm__op_warn(p->ctx, "%s: %s", p->dom->name, network);
     if (!qm__fit_bound(p->xml, &bound, NULL))
         return;
-    for (char **address = bound; *address != NULL; address++) {
-        g_autofree char *text = qm__display_text(*address);
+    QM_EACH_STRING (address, bound) {
+        g_autofree char *text = qm__display_text(address);
 
         qm__op_warn(p->ctx, "%s: %s", p->dom->name, text);
     }

@@ -396,8 +396,8 @@ why_not(const qm_cib *cib, const qm_vm_report *vault, const GPtrArray *orphans,
     if (vd != NULL)
         return "it has a VirtualDomain resource, which quickmig protect "
                "converts";
-    for (guint i = 0; i < vms->len; i++)
-        if (is_same_vm(vault, vms->pdata[i]))
+    QM_EACH_IN (const qm_vm_report, vm, vms)
+        if (is_same_vm(vault, vm))
             return "it is protected, with another vault";
     QM_EACH_IN (const qm_vm_report, other, orphans)
         if (is_same_vm(vault, other) &&

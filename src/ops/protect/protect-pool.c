@@ -59,8 +59,8 @@ find(protection *p, const uint8_t *uuid, GError **error)
              strcmp(pool->name, p->request->pool) != 0) ||
             !qm__pool_vaults(p->ctx, pool, uuid, &addresses, NULL))
             continue;
-        for (char **address = addresses; *address != NULL; address++)
-            consider(p, *address, &s);
+        QM_EACH_STRING (address, addresses)
+            consider(p, address, &s);
     }
     found = s.address;
     return found == NULL || qm__parse_address(found, &p->url, error);

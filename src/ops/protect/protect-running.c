@@ -60,12 +60,12 @@ qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
         return false;
     if (at.pending != NULL)
         return qm__refuse(error, "%s is busy: %s", before->id, at.pending);
-    for (char **n = at.nodes; n != NULL && *n != NULL; n++)
-        if (strcmp(*n, node) != 0)
+    QM_EACH_STRING (n, at.nodes)
+        if (strcmp(n, node) != 0)
             return qm__refuse(error,
                               "%s runs on %s: run quickmig protect there, or "
                               "move it here first",
-                              before->vm, *n);
+                              before->vm, n);
     return true;
 }
 

@@ -103,14 +103,14 @@ qm__choose_holder(const qm_op_context *ctx, const qm_vm_ref *ref,
         return g_steal_pointer(&holder);
     if (qm__can_hold(told, ret_record->owner.name))
         return g_strdup(ret_record->owner.name);
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++) {
+    QM_EACH_STRING (n, qm__told_nodes(told)) {
         bool doubt;
 
-        if (qm__can_hold(told, *n) &&
-            qm__told_reason(told, *n, ref->resource, &doubt) == NULL)
-            return g_strdup(*n);
-        if (qm__can_hold(told, *n) && any == NULL)
-            any = *n;
+        if (qm__can_hold(told, n) &&
+            qm__told_reason(told, n, ref->resource, &doubt) == NULL)
+            return g_strdup(n);
+        if (qm__can_hold(told, n) && any == NULL)
+            any = n;
     }
     return g_strdup(any);
 }

@@ -74,9 +74,9 @@ qm__other_guests(const qm_op_context *ctx, const char *node,
     if (!qm__remote_run_on(ctx, &qm__remote_guests, node, &(request){node},
                            &all, error))
         return false;
-    for (char **name = all.names; name != NULL && *name != NULL; name++)
-        if (!is_protected(vms, *name))
-            qm__strv_append(&others, *name);
+    QM_EACH_STRING (name, all.names)
+        if (!is_protected(vms, name))
+            qm__strv_append(&others, name);
     *ret = others != NULL ? g_strjoinv(", ", others) : NULL;
     return true;
 }

@@ -82,10 +82,10 @@ qm__storage_deps_find(const qm_cib *cib, const char *resource,
     GPtrArray *ties = g_ptr_array_new_with_free_func(free_tie);
     g_autoptr(GPtrArray) carriers = qm__carriers(cib);
 
-    for (; *paths != NULL; paths++) {
+    QM_EACH_STRING (path, paths) {
         add_dep(ties, cib, resource,
-                qm__carrier_providing(carriers, *paths, QM_DRBD_LINKS));
-        add_dep(ties, cib, resource, carrier_of_link(carriers, *paths));
+                qm__carrier_providing(carriers, path, QM_DRBD_LINKS));
+        add_dep(ties, cib, resource, carrier_of_link(carriers, path));
     }
     return ties;
 }

@@ -124,8 +124,8 @@ qm__vd_restore(qm_draft *d, const char *id, GError **error)
     if (!qm__vd_put_back(d, id, error))
         return false;
     qm__resource_constraints(cib, id, &own, &foreign);
-    for (char **name = own; *name != NULL; name++)
-        if (!g_str_has_prefix(*name, "cli-"))
-            qm__draft_drop_constraint(d, *name);
+    QM_EACH_STRING (name, own)
+        if (!g_str_has_prefix(name, "cli-"))
+            qm__draft_drop_constraint(d, name);
     return true;
 }

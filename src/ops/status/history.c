@@ -70,11 +70,10 @@ read_history(gpointer data, gpointer ctx)
     if (!qm__op_vault_contents(ctx, p->target, QM_CONTENTS_HISTORY, &c,
                                &p->error))
         return;
-    for (char **text = c.history; text != NULL && *text != NULL; text++) {
+    QM_EACH_STRING (text, c.history) {
         qm_history_item item = {0};
 
-        if (!qm__vault_history_entry(*text, &item.entry, &item.cause,
-                                     &p->error))
+        if (!qm__vault_history_entry(text, &item.entry, &item.cause, &p->error))
             return;
         g_array_append_val(items, item);
     }
@@ -103,8 +102,8 @@ qm__op_history(const qm_op_context *ctx, const char *vm, GPtrArray **ret,
         if (p->error != NULL)
             return qm__propagate(error, &p->error);
     } else {
-        for (guint i = 0; i < targets->len; i++)
-            g_ptr_array_add(histories, history_new(targets->pdata[i]));
+        QM_EACH_IN (qm_vm_ref, ref, targets)
+            g_ptr_array_add(histories, history_new(ref));
         qm__read_in_parallel(ctx, read_history, histories);
     }
     *ret = g_steal_pointer(&histories);

@@ -32,8 +32,8 @@ qm__status_select(const qm_op_context *ctx, const char *vault, char **names,
             error, "status: --vault takes an address, not \"%s\"", vault);
     if (vault != NULL && !add_target(ctx, vault, vms, error))
         return false;
-    for (char **arg = names; *arg != NULL; arg++)
-        if (!add_target(ctx, *arg, vms, error))
+    QM_EACH_STRING (arg, names)
+        if (!add_target(ctx, arg, vms, error))
             return false;
     if (vault != NULL || names[0] != NULL)
         return true;

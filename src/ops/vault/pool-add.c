@@ -296,12 +296,12 @@ remove_trials(const trial *t, const qm_vault_params *pool, GError **error)
 
     if (!qm__pool_names(pool, "", qm__op_deadline(t->ctx), &names, error))
         return false;
-    for (char **name = names; *name != NULL; name++) {
-        g_autofree char *address = qm__pool_address(pool->url, *name);
+    QM_EACH_STRING (name, names) {
+        g_autofree char *address = qm__pool_address(pool->url, name);
         qm_vault_params params = *pool;
 
         params.url = address;
-        if (g_str_has_prefix(*name, TRIAL) &&
+        if (g_str_has_prefix(name, TRIAL) &&
             !qm__vault_remove(&params, qm__op_deadline(t->ctx), error))
             return false;
     }

@@ -67,8 +67,8 @@ collect_warnings(const qm_op_context *ctx, qm_vault_create_result *c,
             g_strdup_printf("%u of %u disks are no LUNs: only cluster fencing "
                             "protects them",
                             ungated, c->dom->n_disks));
-    for (guint i = 0; i < c->warnings->len; i++)
-        qm__op_warn(ctx, "%s", (const char *) c->warnings->pdata[i]);
+    QM_EACH_IN (const char, text, c->warnings)
+        qm__op_warn(ctx, "%s", text);
 }
 
 /* Also through another portal, or a symbolic link. */

@@ -127,8 +127,8 @@ qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
 static bool
 contains_all(GStrv list, GStrv others)
 {
-    for (; *others != NULL; others++)
-        if (!g_strv_contains((const char *const *) list, *others))
+    QM_EACH_STRING (other, others)
+        if (!g_strv_contains((const char *const *) list, other))
             return false;
     return true;
 }
@@ -150,11 +150,11 @@ edit_apart(qm_draft *d, const change *c)
     QM_EACH (old, c->cib->constraints)
         if (partner(old, c->resource) != NULL)
             qm__draft_drop_constraint(d, old->id);
-    for (char **other = c->apart; *other != NULL; other++) {
+    QM_EACH_STRING (other, c->apart) {
         g_autofree char *id =
-            g_strconcat(QM_APART_PREFIX, c->resource, ".", *other, NULL);
+            g_strconcat(QM_APART_PREFIX, c->resource, ".", other, NULL);
 
-        qm__draft_colocate(d, id, c->resource, *other, APART_SCORE);
+        qm__draft_colocate(d, id, c->resource, other, APART_SCORE);
     }
 }
 
@@ -164,11 +164,11 @@ edit_after(qm_draft *d, const change *c)
     QM_EACH (old, c->cib->constraints)
         if (orders(old, c->resource))
             qm__draft_drop_constraint(d, old->id);
-    for (char **first = c->after; *first != NULL; first++) {
+    QM_EACH_STRING (first, c->after) {
         g_autofree char *id =
-            g_strconcat(QM_ORDER_PREFIX, *first, ".then.", c->resource, NULL);
+            g_strconcat(QM_ORDER_PREFIX, first, ".then.", c->resource, NULL);
 
-        qm__draft_order(d, id, *first, c->resource);
+        qm__draft_order(d, id, first, c->resource);
     }
 }
 
@@ -226,9 +226,9 @@ split_names(const char *text)
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     g_auto(GStrv) parts = g_strsplit(text != NULL ? text : "", ",", -1);
 
-    for (char **part = parts; *part != NULL; part++)
-        if (*g_strstrip(*part) != '\0')
-            g_strv_builder_add(names, *part);
+    QM_EACH_STRING (part, parts)
+        if (*g_strstrip(part) != '\0')
+            g_strv_builder_add(names, part);
     return g_strv_builder_end(names);
 }
 
@@ -286,12 +286,12 @@ check_order(const qm_cib *cib, const change *c, GError **error)
     g_autoptr(GHashTable) later = g_hash_table_new(g_str_hash, g_str_equal);
 
     find_successors(cib, qm__cib_primitive(cib, c->resource), later);
-    for (char **first = c->after; *first != NULL; first++)
-        if (g_hash_table_contains(later, *first))
+    QM_EACH_STRING (first, c->after)
+        if (g_hash_table_contains(later, first))
             return qm__refuse(
                 error,
                 "%s cannot start after %s: the start order would be a cycle",
-                c->resource, *first);
+                c->resource, first);
     return true;
 }
 

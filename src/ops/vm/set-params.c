@@ -287,8 +287,8 @@ run(setter *s, GError **error)
     if (!qm__vm_ref_find_resource(s->ctx, s->request->vm, &s->target, error))
         return false;
     s->result->resource = g_strdup(s->target->resource);
-    for (char *const *a = s->request->assignments; *a != NULL; a++)
-        if (!parse_assignment(s, *a, error))
+    QM_EACH_STRING (a, s->request->assignments)
+        if (!parse_assignment(s, a, error))
             return false;
     if (s->values->len == 0 || s->request->dry_run)
         return plan(s, error) && check_usable(s, error);

@@ -169,8 +169,8 @@ put_aside(xmlNode *cib, xmlNode *resource, const char *id)
     before = qm__edit_add(qm__edit_section(cib, "resources"), "template", "id",
                           before_id, "class", "ocf", "provider", provider,
                           "type", "VirtualDomain", NULL);
-    for (const char *const *name = changed; *name != NULL; name++)
-        copy_pair(resource, before, "meta_attributes", *name);
+    QM_EACH_STRING (name, changed)
+        copy_pair(resource, before, "meta_attributes", name);
     if (template != NULL)
         set_pair(before, "meta_attributes", TEMPLATE, template);
     move_own(resource, before, true);
@@ -359,8 +359,8 @@ qm__vd_put_back(qm_draft *d, const char *id, GError **error)
         if (is_own(n))
             qm__walk_drop(n);
     }
-    for (const char *const *name = changed; *name != NULL; name++)
-        copy_pair(before, resource, "meta_attributes", *name);
+    QM_EACH_STRING (name, changed)
+        copy_pair(before, resource, "meta_attributes", name);
     QM_EACH_CHILD (n, qm__walk_child(before, "utilization"), "nvpair") {
         g_autofree char *name = qm__walk_get(n, "name");
 

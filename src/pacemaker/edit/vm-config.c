@@ -13,6 +13,7 @@
 #include <string.h>
 #include "base/each.h"
 #include "vm-config.h"
+#include "pacemaker/model/list.h"
 
 #define MIB UINT64_C(1048576)
 
@@ -230,8 +231,8 @@ add_daemon(GString *out)
 static bool
 may_migrate(const qm_vm_config *p)
 {
-    for (guint i = 0; p->ties != NULL && i < p->ties->len; i++)
-        if (!((const qm_storage_dep *) p->ties->pdata[i])->cloned)
+    QM_EACH_IN (const qm_storage_dep, t, p->ties)
+        if (!t->cloned)
             return false;
     return !p->bound;
 }
@@ -304,11 +305,11 @@ add_location(const qm_vm_config *p, GString *out)
         "attribute=\"quickmig-rating-%s\" operation=\"defined\"/></rule>"
         "</rsc_location>",
         id, id, id, id, id, id);
-    for (char **node = p->allowed; node != NULL && *node != NULL; node++)
+    QM_EACH_STRING (node, p->allowed)
         add(out,
             "<rsc_location id=\"quickmig-%s-on-%s\" rsc=\"%s\" node=\"%s\" "
             "score=\"0\"/>",
-            id, *node, id, *node);
+            id, node, id, node);
 }
 
 /* Only the stop is ordered.  A clone starts after all of its stops, so an order
@@ -412,10 +413,10 @@ qm__vm_config_crm(const qm_vm_config *p)
         "crm configure location quickmig-%s %s \\\n"
         "    rule quickmig-rating-%s: defined quickmig-rating-%s\n",
         id, id, id, id, id, id, id);
-    for (char **node = p->allowed; node != NULL && *node != NULL; node++)
+    QM_EACH_STRING (node, p->allowed)
         g_string_append_printf(
             out, "crm configure location quickmig-%s-on-%s %s 0: %s\n", id,
-            *node, id, *node);
+            node, id, node);
     g_string_append_printf(out,
                            "crm configure order " QM_DAEMON_ID "-after-%s \\\n"
                            "    Mandatory: %s:stop %s:stop symmetrical=false\n",
@@ -467,10 +468,10 @@ qm__vm_config_pcs(const qm_vm_config *p)
         "pcs constraint location %s rule constraint-id=quickmig-%s \\\n"
         "    score-attribute=quickmig-rating-%s defined quickmig-rating-%s\n",
         id, id, id, id, id, id, id);
-    for (char **node = p->allowed; node != NULL && *node != NULL; node++)
+    QM_EACH_STRING (node, p->allowed)
         g_string_append_printf(
             out, "pcs constraint location add quickmig-%s-on-%s %s %s 0\n", id,
-            *node, id, *node);
+            node, id, node);
     g_string_append_printf(
         out,
         "pcs constraint order stop %s then stop %s \\\n"

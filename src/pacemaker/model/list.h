@@ -15,6 +15,11 @@
 #define QM_EACH(item, list)                                                    \
     for (auto item = (list); item != NULL; item = item->next)
 
+/* The strings of a vector that ends with NULL.  @strv itself may be NULL. */
+#define QM_EACH_STRING(item, strv)                                             \
+    for (auto item##_at = (strv); item##_at != NULL; item##_at = NULL)         \
+        for (auto item = *item##_at; item != NULL; item = *++item##_at)
+
 /* Either may be NULL. */
 static inline bool
 qm__same(const char *a, const char *b)

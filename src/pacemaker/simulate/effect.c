@@ -109,8 +109,8 @@ qm__effects_copy(const GPtrArray *effects)
 {
     GPtrArray *copy = qm__effects_new();
 
-    for (guint i = 0; i < effects->len; i++)
-        g_ptr_array_add(copy, g_atomic_rc_box_acquire(effects->pdata[i]));
+    QM_EACH_IN (qm_effect, e, effects)
+        g_ptr_array_add(copy, g_atomic_rc_box_acquire(e));
     return copy;
 }
 

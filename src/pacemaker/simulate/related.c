@@ -104,8 +104,8 @@ read_tag(qm_related *r, const qm_cib_constraint *tag)
 {
     g_autoptr(GPtrArray) members = members_of(r, tag);
 
-    for (guint i = 0; i < members->len; i++)
-        (void) add_name(r, tag->id, members->pdata[i]);
+    QM_EACH_IN (member, m, members)
+        (void) add_name(r, tag->id, m);
 }
 
 bool
