@@ -10,6 +10,22 @@
 #include "options.h"
 #include "terminal/output.h"
 
+/* The statement that follows fills an array or object, which is closed behind
+ * it.  So it must not be left by return, break or continue. */
+#define CLI_JSON_ARRAY(b, key)                                                 \
+    CLI_JSON_BLOCK((cli_json_array(b, key), true), json_builder_end_array(b),  \
+                   G_PASTE(open_, __LINE__))
+/* Unless it is @known, the member is null, and the statement is skipped. */
+#define CLI_JSON_OBJECT(b, key, known)                                         \
+    CLI_JSON_BLOCK(cli_json_object_if(b, key, known),                          \
+                   json_builder_end_object(b), G_PASTE(open_, __LINE__))
+/* An object without a key. */
+#define CLI_JSON_ELEMENT(b)                                                    \
+    CLI_JSON_BLOCK((json_builder_begin_object(b), true),                       \
+                   json_builder_end_object(b), G_PASTE(open_, __LINE__))
+#define CLI_JSON_BLOCK(begin, end, open)                                       \
+    for (bool open = (begin); open; (void) (end), open = false)
+
 /* Exit codes; see quickmig(8). */
 enum {
     CLI_EXIT_OK = 0,

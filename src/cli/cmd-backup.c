@@ -46,20 +46,20 @@ static void
 print_json(const char *vm, const qm_backup_result *r, const GError *why,
            JsonBuilder *b)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", r->info.name[0] != '\0' ? r->info.name : vm);
-    cli_json_error(b, "error", why);
-    if (why == NULL) {
-        cli_json_string(b, "point", r->point);
-        cli_json_string(b, "directory", r->dir);
-        cli_json_string(b, "level", level_of(r));
-        cli_json_bool(b, "quiesced", r->quiesced);
-        cli_json_bool(b, "unchanged", r->unchanged);
-        cli_json_number(b, "bytes", r->bytes);
-        cli_json_list(b, "deleted", r->deleted);
-        cli_json_list(b, "damaged", r->damaged);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "vm", r->info.name[0] != '\0' ? r->info.name : vm);
+        cli_json_error(b, "error", why);
+        if (why == NULL) {
+            cli_json_string(b, "point", r->point);
+            cli_json_string(b, "directory", r->dir);
+            cli_json_string(b, "level", level_of(r));
+            cli_json_bool(b, "quiesced", r->quiesced);
+            cli_json_bool(b, "unchanged", r->unchanged);
+            cli_json_number(b, "bytes", r->bytes);
+            cli_json_list(b, "deleted", r->deleted);
+            cli_json_list(b, "damaged", r->damaged);
+        }
     }
-    json_builder_end_object(b);
 }
 
 static void

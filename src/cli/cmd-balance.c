@@ -52,28 +52,27 @@ print_json(const cli_options *o, const qm_balance_result *r, JsonBuilder *b)
     cli_json_bool(b, "dry_run", o->dry_run);
     cli_json_number(b, "apart_percent", percent(r->plan->apart));
     cli_json_number(b, "apart_after_percent", percent(r->plan->apart_now));
-    cli_json_array(b, "moves");
-    for (guint i = 0; i < r->plan->shifts->len; i++) {
-        const qm_shift *s = &g_array_index(r->plan->shifts, qm_shift, i);
+    CLI_JSON_ARRAY (b, "moves")
+        for (guint i = 0; i < r->plan->shifts->len; i++) {
+            const qm_shift *s = &g_array_index(r->plan->shifts, qm_shift, i);
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", qm__balance_resource(r, s->user));
-        cli_json_string(b, "from", qm__balance_node(r, s->from));
-        cli_json_string(b, "to", qm__balance_node(r, s->to));
-        cli_json_bool(b, "moved", has_moved(r, i));
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "resource",
+                                qm__balance_resource(r, s->user));
+                cli_json_string(b, "from", qm__balance_node(r, s->from));
+                cli_json_string(b, "to", qm__balance_node(r, s->to));
+                cli_json_bool(b, "moved", has_moved(r, i));
+            }
+        }
     cli_effects_json(b, "effects", r->effects);
-    cli_json_array(b, "nodes");
-    for (guint i = 0; i < r->spread->c->nodes->len; i++) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "node", qm__balance_node(r, (int) i));
-        cli_json_number(b, "load_percent", percent(r->plan->before[i]));
-        cli_json_number(b, "load_after_percent", percent(r->plan->after[i]));
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "nodes")
+        for (guint i = 0; i < r->spread->c->nodes->len; i++)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "node", qm__balance_node(r, (int) i));
+                cli_json_number(b, "load_percent", percent(r->plan->before[i]));
+                cli_json_number(b, "load_after_percent",
+                                percent(r->plan->after[i]));
+            }
 }
 
 static void

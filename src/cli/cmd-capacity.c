@@ -55,27 +55,26 @@ print_node(const qm_node_failure_plan *f, JsonBuilder *b)
 {
     const qm_capacity_node *n = f->node;
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "name", n->name);
-    cli_json_bool(b, "usable", n->usable);
-    cli_json_number_if(b, "cpus", n->cpu != QM_CAPACITY_UNKNOWN, n->cpu);
-    cli_json_number_if(b, "memory", n->memory != QM_CAPACITY_UNKNOWN,
-                       n->memory * (int64_t) MIB);
-    cli_json_number(b, "cpus_used", (uint64_t) n->cpu_used);
-    cli_json_number(b, "memory_used", (uint64_t) n->memory_used * MIB);
-    cli_json_names(b, "without_room", f->without_room);
-    cli_effects_json(b, "stopped", f->stopped);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "name", n->name);
+        cli_json_bool(b, "usable", n->usable);
+        cli_json_number_if(b, "cpus", n->cpu != QM_CAPACITY_UNKNOWN, n->cpu);
+        cli_json_number_if(b, "memory", n->memory != QM_CAPACITY_UNKNOWN,
+                           n->memory * (int64_t) MIB);
+        cli_json_number(b, "cpus_used", (uint64_t) n->cpu_used);
+        cli_json_number(b, "memory_used", (uint64_t) n->memory_used * MIB);
+        cli_json_names(b, "without_room", f->without_room);
+        cli_effects_json(b, "stopped", f->stopped);
+    }
 }
 
 static void
 print_json(const qm_snapshot *r, const GPtrArray *pools, JsonBuilder *b)
 {
     cli_json_string(b, "placement_strategy", r->capacity->strategy);
-    cli_json_array(b, "nodes");
-    QM_EACH_ITEM (const qm_node_failure_plan, f, r->failures)
-        print_node(f, b);
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "nodes")
+        QM_EACH_ITEM (const qm_node_failure_plan, f, r->failures)
+            print_node(f, b);
     cli_pools_json(b, pools);
 }
 

@@ -21,20 +21,19 @@ run(const cli_options *o, const qm_cluster_power_request *request,
 
     if (!qm__op_cluster_power(&o->op, request, &vms, error))
         return false;
-    cli_json_array(out->json, "vms");
-    QM_EACH_ITEM (const qm_cluster_power_vm, vm, vms) {
-        json_builder_begin_object(out->json);
-        cli_json_string(out->json, "resource", vm->resource);
-        cli_json_string(out->json, "state", vm->state);
-        cli_json_string(out->json, "node", vm->node);
-        json_builder_end_object(out->json);
-        cli_table_row(t, vm->resource,
-                      vm->state != NULL  ? vm->state
-                      : vm->node != NULL ? "RUNNING"
-                                         : "STOPPED",
-                      vm->node != NULL ? vm->node : "-", NULL);
-    }
-    json_builder_end_array(out->json);
+    CLI_JSON_ARRAY (out->json, "vms")
+        QM_EACH_ITEM (const qm_cluster_power_vm, vm, vms) {
+            CLI_JSON_ELEMENT (out->json) {
+                cli_json_string(out->json, "resource", vm->resource);
+                cli_json_string(out->json, "state", vm->state);
+                cli_json_string(out->json, "node", vm->node);
+            }
+            cli_table_row(t, vm->resource,
+                          vm->state != NULL  ? vm->state
+                          : vm->node != NULL ? "RUNNING"
+                                             : "STOPPED",
+                          vm->node != NULL ? vm->node : "-", NULL);
+        }
     if (vms->len > 0)
         cli_table_print(t, out->text);
     return true;

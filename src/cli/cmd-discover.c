@@ -185,66 +185,61 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
     cli_json_string(b, "cpu", h->cpu);
     cli_json_number(b, "vcpus", h->vcpus);
     cli_json_number(b, "memory", h->memory);
-    cli_json_array(b, "disks");
-    QM_EACH_IN (const qm_disk, d, h->disks) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "target", d->target);
-        cli_json_string(b, "kind", d->kind);
-        cli_json_string(b, "source", d->location);
-        cli_json_bool(b, "drive", d->drive);
-        cli_json_bool(b, "gated", d->gated);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
-    cli_json_array(b, "networks");
-    QM_EACH_IN (const qm_hw_nic, n, h->nics) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "kind", n->kind);
-        cli_json_string(b, "source", n->source);
-        cli_json_string(b, "mac", n->mac);
-        cli_json_string(b, "model", n->model);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "disks")
+        QM_EACH_IN (const qm_disk, d, h->disks)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "target", d->target);
+                cli_json_string(b, "kind", d->kind);
+                cli_json_string(b, "source", d->location);
+                cli_json_bool(b, "drive", d->drive);
+                cli_json_bool(b, "gated", d->gated);
+            }
+    CLI_JSON_ARRAY (b, "networks")
+        QM_EACH_IN (const qm_hw_nic, n, h->nics)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "kind", n->kind);
+                cli_json_string(b, "source", n->source);
+                cli_json_string(b, "mac", n->mac);
+                cli_json_string(b, "model", n->model);
+            }
 }
 
 static void
 json_obstacles(JsonBuilder *b, const qm_discovered_vm *v)
 {
-    cli_json_array(b, "obstacles");
-    for (guint i = 0; v->report == NULL && v->hardware != NULL &&
-                      i < v->hardware->obstacles->len;
-         i++) {
-        const qm_obstacle *o = v->hardware->obstacles->pdata[i];
+    CLI_JSON_ARRAY (b, "obstacles")
+        for (guint i = 0; v->report == NULL && v->hardware != NULL &&
+                          i < v->hardware->obstacles->len;
+             i++) {
+            const qm_obstacle *o = v->hardware->obstacles->pdata[i];
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "severity", qm__obstacle_name(o->kind));
-        cli_json_string(b, "text", o->text);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "severity", qm__obstacle_name(o->kind));
+                cli_json_string(b, "text", o->text);
+            }
+        }
 }
 
 static void
 json_vm(JsonBuilder *b, const qm_discovery *d, const qm_discovered_vm *v)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "name", v->domain->name);
-    cli_json_uuid(b, "uuid", v->domain->uuid);
-    cli_json_bool(b, "running", v->domain->active);
-    cli_json_bool(b, "persistent", v->domain->persistent);
-    cli_json_bool(b, "autostart", v->domain->autostart);
-    cli_json_bool(b, "managed_save", v->domain->managed_save);
-    cli_json_number(b, "snapshots", v->domain->snapshots);
-    if (v->hardware != NULL)
-        json_hardware(b, v->hardware);
-    cli_json_bool_if(b, "protected", d->reports != NULL, v->report != NULL);
-    cli_json_string(b, "resource",
-                    v->report != NULL ? v->report->target->resource : NULL);
-    cli_json_string(b, "vault",
-                    v->report != NULL ? v->report->target->vault : NULL);
-    json_obstacles(b, v);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "name", v->domain->name);
+        cli_json_uuid(b, "uuid", v->domain->uuid);
+        cli_json_bool(b, "running", v->domain->active);
+        cli_json_bool(b, "persistent", v->domain->persistent);
+        cli_json_bool(b, "autostart", v->domain->autostart);
+        cli_json_bool(b, "managed_save", v->domain->managed_save);
+        cli_json_number(b, "snapshots", v->domain->snapshots);
+        if (v->hardware != NULL)
+            json_hardware(b, v->hardware);
+        cli_json_bool_if(b, "protected", d->reports != NULL, v->report != NULL);
+        cli_json_string(b, "resource",
+                        v->report != NULL ? v->report->target->resource : NULL);
+        cli_json_string(b, "vault",
+                        v->report != NULL ? v->report->target->vault : NULL);
+        json_obstacles(b, v);
+    }
 }
 
 static void
@@ -252,49 +247,45 @@ json_hypervisor(JsonBuilder *b, const qm_discovery *d, const qm_hypervisor *h)
 {
     const qm_inventory *in = h->inventory;
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "uri", h->uri);
-    cli_json_error(b, "error", h->error);
-    if (in != NULL) {
-        cli_json_string(b, "hostname", in->hostname);
-        cli_json_string(b, "arch", in->arch);
-        cli_json_string(b, "cpu_model", in->cpu_model);
-        cli_json_number(b, "cpus", in->cpus);
-        cli_json_number(b, "memory", in->memory);
-        cli_json_number(b, "memory_free", in->memory_free);
-        cli_json_number(b, "libvirt", in->libvirt);
-        cli_json_number(b, "qemu", in->qemu);
-        cli_json_array(b, "vms");
-        QM_EACH_IN (const qm_inventory_domain, domain, in->domains) {
-            qm_discovered_vm v;
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "uri", h->uri);
+        cli_json_error(b, "error", h->error);
+        if (in != NULL) {
+            cli_json_string(b, "hostname", in->hostname);
+            cli_json_string(b, "arch", in->arch);
+            cli_json_string(b, "cpu_model", in->cpu_model);
+            cli_json_number(b, "cpus", in->cpus);
+            cli_json_number(b, "memory", in->memory);
+            cli_json_number(b, "memory_free", in->memory_free);
+            cli_json_number(b, "libvirt", in->libvirt);
+            cli_json_number(b, "qemu", in->qemu);
+            CLI_JSON_ARRAY (b, "vms")
+                QM_EACH_IN (const qm_inventory_domain, domain, in->domains) {
+                    qm_discovered_vm v;
 
-            qm__discovery_vm(d, h, domain, &v);
-            json_vm(b, d, &v);
-            qm__hardware_free(v.hardware);
+                    qm__discovery_vm(d, h, domain, &v);
+                    json_vm(b, d, &v);
+                    qm__hardware_free(v.hardware);
+                }
         }
-        json_builder_end_array(b);
     }
-    json_builder_end_object(b);
 }
 
 static void
 print_json(const qm_discovery *d, JsonBuilder *b)
 {
     cli_json_error(b, "cluster_error", d->cluster);
-    cli_json_array(b, "hypervisors");
-    QM_EACH_IN (const qm_hypervisor, h, d->hypervisors)
-        json_hypervisor(b, d, h);
-    json_builder_end_array(b);
-    cli_json_array(b, "virtual_domains");
-    QM_EACH_IN (const qm_vd, vd, d->virtual_domains) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", vd->id);
-        cli_json_string(b, "vm", vd->vm);
-        cli_json_string(b, "node", vd->node);
-        cli_json_string(b, "config", vd->config);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "hypervisors")
+        QM_EACH_IN (const qm_hypervisor, h, d->hypervisors)
+            json_hypervisor(b, d, h);
+    CLI_JSON_ARRAY (b, "virtual_domains")
+        QM_EACH_IN (const qm_vd, vd, d->virtual_domains)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "resource", vd->id);
+                cli_json_string(b, "vm", vd->vm);
+                cli_json_string(b, "node", vd->node);
+                cli_json_string(b, "config", vd->config);
+            }
 }
 
 static bool

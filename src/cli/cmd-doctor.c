@@ -128,32 +128,26 @@ print_text(const cli_options *o, const cli_patient *p,
 static void
 print_nodes(JsonBuilder *b, const GPtrArray *nodes)
 {
-    cli_json_array(b, "nodes");
-    QM_EACH_IN (const cli_node, n, nodes) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "node", n->name);
-        cli_json_string(b, "error", n->error);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "nodes")
+        QM_EACH_IN (const cli_node, n, nodes)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "node", n->name);
+                cli_json_string(b, "error", n->error);
+            }
 }
 
 static void
 print_finding_json(JsonBuilder *b, const cli_finding *f)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "check", f->check->name);
-    cli_json_string(b, "severity", cli_severity_name(f->severity));
-    cli_json_string(b, "subject", f->subject);
-    cli_json_string(b, "text", f->text);
-    cli_json_string(b, "fix", f->mend);
-    if (f->nodes != NULL) {
-        cli_json_array(b, "nodes");
-        QM_EACH_IN (const char, node, f->nodes)
-            json_builder_add_string_value(b, node);
-        json_builder_end_array(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "check", f->check->name);
+        cli_json_string(b, "severity", cli_severity_name(f->severity));
+        cli_json_string(b, "subject", f->subject);
+        cli_json_string(b, "text", f->text);
+        cli_json_string(b, "fix", f->mend);
+        if (f->nodes != NULL)
+            cli_json_names(b, "nodes", f->nodes);
     }
-    json_builder_end_object(b);
 }
 
 static void
@@ -164,19 +158,17 @@ print_json(const cli_patient *p, const GPtrArray *findings,
     cli_json_number(b, "errors", count(findings, CLI_ERROR));
     cli_json_number(b, "warnings", count(findings, CLI_WARNING));
     cli_json_number(b, "skipped", skipped);
-    cli_json_array(b, "checks");
-    for (size_t i = 0; i < cli_n_checks; i++) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "name", cli_checks[i].name);
-        cli_json_string(b, "meaning", cli_checks[i].meaning);
-        cli_json_string(b, "result", result_of(p, findings, &cli_checks[i]));
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
-    cli_json_array(b, "findings");
-    QM_EACH_IN (const cli_finding, f, findings)
-        print_finding_json(b, f);
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "checks")
+        for (size_t i = 0; i < cli_n_checks; i++)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "name", cli_checks[i].name);
+                cli_json_string(b, "meaning", cli_checks[i].meaning);
+                cli_json_string(b, "result",
+                                result_of(p, findings, &cli_checks[i]));
+            }
+    CLI_JSON_ARRAY (b, "findings")
+        QM_EACH_IN (const cli_finding, f, findings)
+            print_finding_json(b, f);
     if (nodes != NULL)
         print_nodes(b, nodes);
 }

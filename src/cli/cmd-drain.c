@@ -14,14 +14,12 @@ print_plan_json(const cli_options *o, const qm_node_plan *plan, JsonBuilder *b)
 {
     cli_json_string(b, "node", o->args[0]);
     cli_json_bool(b, "dry_run", true);
-    cli_json_array(b, "moves");
-    QM_EACH_ITEM (const qm_planned_move, m, plan->moves) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", m->resource);
-        cli_json_string(b, "to", m->to);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "moves")
+        QM_EACH_ITEM (const qm_planned_move, m, plan->moves)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "resource", m->resource);
+                cli_json_string(b, "to", m->to);
+            }
     cli_effects_json(b, "effects", plan->effects);
 }
 

@@ -19,6 +19,7 @@
 #include "ops/notify/notify.h"
 #include "ops/status/watch.h"
 #include "print.h"
+#include "cli.h"
 
 #define WIDTH     100
 #define IN_STATUS 5 /* incidents */
@@ -207,10 +208,9 @@ select_incidents(const GPtrArray *log, bool acknowledged)
 static void
 add_incidents(JsonBuilder *b, const GPtrArray *incidents)
 {
-    cli_json_array(b, "incidents");
-    QM_EACH_IN (const qm_incident, incident, incidents)
-        add_object(b, qm__incident_json(incident));
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "incidents")
+        QM_EACH_IN (const qm_incident, incident, incidents)
+            add_object(b, qm__incident_json(incident));
 }
 
 static void

@@ -103,22 +103,22 @@ print_json_entry(JsonBuilder *b, const qm_history_item *item)
 {
     const qm_history *h = &item->entry;
 
-    json_builder_begin_object(b);
-    cli_json_time(b, "time", h->time_us);
-    cli_json_number(b, "sequence", h->sequence);
-    cli_json_number(b, "generation", h->generation);
-    cli_json_string(b, "node", h->node);
-    cli_json_number(b, "node_id", h->node_id);
-    cli_json_string(b, "from", qm_state_name(h->from));
-    cli_json_string(b, "to", qm_state_name(h->to));
-    cli_json_number(b, "bytes", h->bytes);
-    cli_json_number(b, "duration_us", h->duration_us);
-    cli_json_number(b, "pause_us", h->pause_us);
-    cli_json_string(b, "cause", item->cause);
-    cli_json_number(b, "throttle", qm__cause_throttle(item->cause));
-    cli_json_bool(b, "direct", qm__switchover_is_entry(h));
-    cli_json_bool(b, "failed", item->failed);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_time(b, "time", h->time_us);
+        cli_json_number(b, "sequence", h->sequence);
+        cli_json_number(b, "generation", h->generation);
+        cli_json_string(b, "node", h->node);
+        cli_json_number(b, "node_id", h->node_id);
+        cli_json_string(b, "from", qm_state_name(h->from));
+        cli_json_string(b, "to", qm_state_name(h->to));
+        cli_json_number(b, "bytes", h->bytes);
+        cli_json_number(b, "duration_us", h->duration_us);
+        cli_json_number(b, "pause_us", h->pause_us);
+        cli_json_string(b, "cause", item->cause);
+        cli_json_number(b, "throttle", qm__cause_throttle(item->cause));
+        cli_json_bool(b, "direct", qm__switchover_is_entry(h));
+        cli_json_bool(b, "failed", item->failed);
+    }
 }
 
 static void
@@ -130,22 +130,18 @@ print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
         cli_json_vm(b, p->info.name, p->info.uuid);
     cli_json_string(b, "vault", p->target->vault);
     cli_json_error(b, "error", p->error);
-    cli_json_array(b, "entries");
-    for (guint i = limit > 0 && n > limit ? n - limit : 0; i < n; i++)
-        print_json_entry(b, &g_array_index(p->entries, qm_history_item, i));
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "entries")
+        for (guint i = limit > 0 && n > limit ? n - limit : 0; i < n; i++)
+            print_json_entry(b, &g_array_index(p->entries, qm_history_item, i));
 }
 
 static void
 print_json_all(const GPtrArray *pasts, guint limit, JsonBuilder *b)
 {
-    cli_json_array(b, "vms");
-    QM_EACH_IN (const qm_vm_history, p, pasts) {
-        json_builder_begin_object(b);
-        print_json_past(b, p, limit);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "vms")
+        QM_EACH_IN (const qm_vm_history, p, pasts)
+            CLI_JSON_ELEMENT (b)
+                print_json_past(b, p, limit);
 }
 
 bool

@@ -96,10 +96,9 @@ print_parts(JsonBuilder *b, const qm_node_rating *h)
 {
     cli_json_number(b, "rating", h->rating.all);
     cli_json_number(b, "stars", h->rating.stars);
-    cli_json_object(b, "parts");
-    for (unsigned i = 0; i < QM_PARTS; i++)
-        cli_json_number(b, qm__part_name(i), h->rating.parts[i]);
-    json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, "parts", true)
+        for (unsigned i = 0; i < QM_PARTS; i++)
+            cli_json_number(b, qm__part_name(i), h->rating.parts[i]);
     cli_json_string(b, "cpu_vendor", h->facts->cpu_vendor);
     cli_json_string(b, "cpu_model", h->facts->cpu_model);
     cli_json_number(b, "cpus", h->facts->cpus);
@@ -136,25 +135,23 @@ print_json(const qm_hosts_result *r, JsonBuilder *b)
         cli_json_number(b, "last_pause_us", l->pause_us);
         cli_json_string(b, "failover_node", r->failover);
     }
-    cli_json_array(b, "hosts");
-    QM_EACH_ITEM (const qm_node_rating, h, hosts) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "node", h->node);
-        cli_json_bool(b, "online", h->online);
-        cli_json_bool(b, "here", h->here);
-        cli_json_bool(b, "eligible", h->obstacle == NULL);
-        cli_json_string(b, "reason", h->obstacle);
-        cli_json_bool(b, "first_choice", h->next);
-        cli_json_bool(b, "doubt", h->doubt);
-        cli_json_number(b, "expected_pause_us", h->pause_us);
-        cli_json_bool(b, "known", h->facts != NULL);
-        if (l->target != NULL)
-            print_simulated(b, h);
-        if (h->facts != NULL)
-            print_parts(b, h);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "hosts")
+        QM_EACH_ITEM (const qm_node_rating, h, hosts)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "node", h->node);
+                cli_json_bool(b, "online", h->online);
+                cli_json_bool(b, "here", h->here);
+                cli_json_bool(b, "eligible", h->obstacle == NULL);
+                cli_json_string(b, "reason", h->obstacle);
+                cli_json_bool(b, "first_choice", h->next);
+                cli_json_bool(b, "doubt", h->doubt);
+                cli_json_number(b, "expected_pause_us", h->pause_us);
+                cli_json_bool(b, "known", h->facts != NULL);
+                if (l->target != NULL)
+                    print_simulated(b, h);
+                if (h->facts != NULL)
+                    print_parts(b, h);
+            }
 }
 
 bool

@@ -19,20 +19,18 @@
 static void
 operations_json(JsonBuilder *b, const GArray *ops)
 {
-    cli_json_array(b, "operations");
-    QM_EACH_ITEM (const qm_running_op, op, ops) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "operation", op->operation);
-        cli_json_string(b, "subject", op->subject);
-        cli_json_number_if(b, "pid", op->local, op->pid);
-        cli_json_string(b, "id", op->id);
-        cli_json_string(b, "node", op->node);
-        cli_json_string(b, "progress", op->progress);
-        cli_json_bool(b, "cancellable", qm__op_is_cancellable(op));
-        cli_json_time(b, "since", op->since_us);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "operations")
+        QM_EACH_ITEM (const qm_running_op, op, ops)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "operation", op->operation);
+                cli_json_string(b, "subject", op->subject);
+                cli_json_number_if(b, "pid", op->local, op->pid);
+                cli_json_string(b, "id", op->id);
+                cli_json_string(b, "node", op->node);
+                cli_json_string(b, "progress", op->progress);
+                cli_json_bool(b, "cancellable", qm__op_is_cancellable(op));
+                cli_json_time(b, "since", op->since_us);
+            }
 }
 
 static void
@@ -58,13 +56,12 @@ print_operations(const GArray *ops, GString *out)
 static void
 build_json(JsonBuilder *b, const qm_jobs *jobs)
 {
-    json_builder_begin_object(b);
-    cli_json_array(b, "jobs");
-    QM_EACH_ITEM (const qm_migration, m, jobs->migrations)
-        cli_move_json(b, m);
-    json_builder_end_array(b);
-    operations_json(b, jobs->operations);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        CLI_JSON_ARRAY (b, "jobs")
+            QM_EACH_ITEM (const qm_migration, m, jobs->migrations)
+                cli_move_json(b, m);
+        operations_json(b, jobs->operations);
+    }
 }
 
 static void

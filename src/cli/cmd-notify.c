@@ -10,6 +10,7 @@
 #include "cmd-events.h"
 #include "events/event-log.h"
 #include "ops/notify/notify.h"
+#include "cli.h"
 
 /* With "-", a token appears neither in ps nor in the shell's history.  On a
  * terminal, Enter ends the input. */
@@ -99,10 +100,10 @@ add_row(cli_table *t, JsonBuilder *b, const qm_receiver *r, const char *failure,
 {
     cli_table_row(t, r->id, qm__receiver_kind_name(r->kind), r->name,
                   failure != NULL ? failure : otherwise, NULL);
-    json_builder_begin_object(b);
-    add_members(b, r);
-    cli_json_string(b, "failure", failure);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        add_members(b, r);
+        cli_json_string(b, "failure", failure);
+    }
 }
 
 bool
@@ -113,13 +114,13 @@ cli_notify_list(const cli_options *o, cli_output *out, GError **error)
     g_autoptr(GPtrArray) all = qm__receivers(log);
     g_autoptr(GHashTable) open = qm__ev_open(log);
 
-    cli_json_array(out->json, "receivers");
-    QM_EACH_IN (const qm_receiver, r, all) {
-        const qm_ev *failure = qm__receiver_failure(r, open);
+    CLI_JSON_ARRAY (out->json, "receivers")
+        QM_EACH_IN (const qm_receiver, r, all) {
+            const qm_ev *failure = qm__receiver_failure(r, open);
 
-        add_row(t, out->json, r, failure != NULL ? failure->detail : NULL, "-");
-    }
-    json_builder_end_array(out->json);
+            add_row(t, out->json, r, failure != NULL ? failure->detail : NULL,
+                    "-");
+        }
     if (all->len > 0)
         cli_table_print(t, out->text);
     else
@@ -143,19 +144,18 @@ cli_notify_test(const cli_options *o, cli_output *out, GError **error)
     if (o->args[0] != NULL &&
         (only = qm__receiver_require(all, o->args[0], error)) == NULL)
         return false;
-    cli_json_array(out->json, "receivers");
-    QM_EACH_IN (const qm_receiver, r, all) {
-        g_autoptr(GError) why = NULL;
+    CLI_JSON_ARRAY (out->json, "receivers")
+        QM_EACH_IN (const qm_receiver, r, all) {
+            g_autoptr(GError) why = NULL;
 
-        if (only != NULL && r != only)
-            continue;
-        failed += !qm__op_notify_test(&o->op, r, &why);
-        add_row(t, out->json, r, why != NULL ? why->message : NULL,
-                r->kind == QM_RECEIVER_MAIL
-                    ? "sendmail has accepted it: check your inbox"
-                    : "delivered");
-    }
-    json_builder_end_array(out->json);
+            if (only != NULL && r != only)
+                continue;
+            failed += !qm__op_notify_test(&o->op, r, &why);
+            add_row(t, out->json, r, why != NULL ? why->message : NULL,
+                    r->kind == QM_RECEIVER_MAIL
+                        ? "sendmail has accepted it: check your inbox"
+                        : "delivered");
+        }
     cli_table_print(t, out->text);
     return failed == 0 ||
            qm__fail(error, QM_ERROR_IO, "%u test message%s could not be sent",

@@ -224,22 +224,19 @@ print_text(const qm_move_plan *p, GString *out)
 static void
 print_parts(JsonBuilder *b, const qm_move_plan *p)
 {
-    if (!cli_json_object_if(b, "pause_parts",
-                            p->survey.steps != NULL &&
-                                p->forecast.method == QM_METHOD_SAVE))
-        return;
-    cli_json_number(b, "save_us", p->forecast.save_us);
-    cli_json_number(b, "storage_us", p->forecast.storage_us);
-    cli_json_number(b, "restore_us", p->forecast.restore_us);
-    cli_json_array(b, "storage");
-    QM_EACH_IN (const qm_carrier_step, step, p->survey.steps) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", step->id);
-        cli_json_number(b, "us", (uint64_t) step->us);
-        json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, "pause_parts",
+                     p->survey.steps != NULL &&
+                         p->forecast.method == QM_METHOD_SAVE) {
+        cli_json_number(b, "save_us", p->forecast.save_us);
+        cli_json_number(b, "storage_us", p->forecast.storage_us);
+        cli_json_number(b, "restore_us", p->forecast.restore_us);
+        CLI_JSON_ARRAY (b, "storage")
+            QM_EACH_IN (const qm_carrier_step, step, p->survey.steps)
+                CLI_JSON_ELEMENT (b) {
+                    cli_json_string(b, "resource", step->id);
+                    cli_json_number(b, "us", (uint64_t) step->us);
+                }
     }
-    json_builder_end_array(b);
-    json_builder_end_object(b);
 }
 
 static void
@@ -249,15 +246,13 @@ print_json(const qm_move_plan *p, JsonBuilder *b)
     cli_json_string(b, "from", p->survey.where);
     cli_json_string(b, "to", p->target);
     cli_json_bool(b, "possible", p->possible);
-    cli_json_array(b, "checks");
-    QM_EACH_ITEM (const qm_plan_check, c, p->checks) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "check", c->what);
-        cli_json_bool(b, "ok", c->ok);
-        cli_json_string(b, "text", c->text);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "checks")
+        QM_EACH_ITEM (const qm_plan_check, c, p->checks)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "check", c->what);
+                cli_json_bool(b, "ok", c->ok);
+                cli_json_string(b, "text", c->text);
+            }
     cli_json_string(b, "mode",
                     p->survey.mode != NULL ? p->survey.mode : "auto");
     cli_json_number(b, "bytes", p->forecast.bytes);
@@ -276,11 +271,10 @@ print_json(const qm_move_plan *p, JsonBuilder *b)
     if (p->effects == NULL) {
         cli_json_string(b, "others", NULL);
     } else {
-        cli_json_array(b, "others");
-        QM_EACH_IN (const qm_effect, e, p->effects)
-            if (is_other(p, e))
-                json_builder_add_string_value(b, e->summary);
-        json_builder_end_array(b);
+        CLI_JSON_ARRAY (b, "others")
+            QM_EACH_IN (const qm_effect, e, p->effects)
+                if (is_other(p, e))
+                    json_builder_add_string_value(b, e->summary);
     }
     cli_effects_json(b, "effects", p->effects);
     cli_json_bool(b, "can_force", p->can_force);

@@ -32,17 +32,15 @@ add_nfs(JsonBuilder *b, const GPtrArray *forecasts)
         [QM_NFS_WAIT_UNKNOWN] = "unknown",
     };
 
-    cli_json_array(b, "nfs");
-    QM_EACH_IN (const qm_nfs_forecast, f, forecasts) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "mount", f->mount);
-        cli_json_string(b, "failover_wait", waits[f->wait]);
-        if (f->wait != QM_NFS_WAIT_RETURN)
-            cli_json_number(b, "lease_s", f->lease_s);
-        cli_json_string(b, "cause", f->cause);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "nfs")
+        QM_EACH_IN (const qm_nfs_forecast, f, forecasts)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "mount", f->mount);
+                cli_json_string(b, "failover_wait", waits[f->wait]);
+                if (f->wait != QM_NFS_WAIT_RETURN)
+                    cli_json_number(b, "lease_s", f->lease_s);
+                cli_json_string(b, "cause", f->cause);
+            }
 }
 
 bool
@@ -151,46 +149,44 @@ print_orphans(const GPtrArray *pools, GString *out)
 static void
 add_orphan(JsonBuilder *b, const qm_vm_report *v)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "vault", v->target->vault);
-    cli_json_error(b, "error", v->error);
-    if (v->error == NULL) {
-        cli_json_vm(b, v->info.name, v->info.uuid);
-        cli_json_string(b, "state", qm_state_name(v->record.state));
-        cli_json_bool(b, "unprotected", qm__is_unprotected(&v->record));
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "vault", v->target->vault);
+        cli_json_error(b, "error", v->error);
+        if (v->error == NULL) {
+            cli_json_vm(b, v->info.name, v->info.uuid);
+            cli_json_string(b, "state", qm_state_name(v->record.state));
+            cli_json_bool(b, "unprotected", qm__is_unprotected(&v->record));
+        }
     }
-    json_builder_end_object(b);
 }
 
 static void
 add_pool(JsonBuilder *b, const qm_pool_report *p)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "name", p->name);
-    cli_json_string(b, "address", p->address);
-    cli_json_error(b, "error", p->error);
-    if (p->error == NULL && p->free != UINT64_MAX) {
-        cli_json_number(b, "free", p->free);
-        cli_json_bool(b, "drain_fits", p->drain <= p->free);
-        cli_json_bool(b, "shutdown_fits", p->shutdown <= p->free);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "name", p->name);
+        cli_json_string(b, "address", p->address);
+        cli_json_error(b, "error", p->error);
+        if (p->error == NULL && p->free != UINT64_MAX) {
+            cli_json_number(b, "free", p->free);
+            cli_json_bool(b, "drain_fits", p->drain <= p->free);
+            cli_json_bool(b, "shutdown_fits", p->shutdown <= p->free);
+        }
+        cli_json_number(b, "vms", p->used);
+        cli_json_number(b, "drain_needs", p->drain);
+        cli_json_number(b, "shutdown_needs", p->shutdown);
+        CLI_JSON_ARRAY (b, "orphans")
+            QM_EACH_IN (const qm_vm_report, v, p->orphans)
+                add_orphan(b, v);
     }
-    cli_json_number(b, "vms", p->used);
-    cli_json_number(b, "drain_needs", p->drain);
-    cli_json_number(b, "shutdown_needs", p->shutdown);
-    cli_json_array(b, "orphans");
-    QM_EACH_IN (const qm_vm_report, v, p->orphans)
-        add_orphan(b, v);
-    json_builder_end_array(b);
-    json_builder_end_object(b);
 }
 
 void
 cli_pools_json(JsonBuilder *b, const GPtrArray *pools)
 {
-    cli_json_array(b, "pools");
-    QM_EACH_IN (const qm_pool_report, p, pools)
-        add_pool(b, p);
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "pools")
+        QM_EACH_IN (const qm_pool_report, p, pools)
+            add_pool(b, p);
 }
 
 bool
@@ -254,21 +250,20 @@ cli_protected_print(const cli_options *o, const GPtrArray *items,
     unsigned failed = 0;
 
     cli_json_bool(out->json, "dry_run", o->dry_run);
-    cli_json_array(out->json, "vms");
-    QM_EACH_IN (const qm_protect_item, item, items) {
-        failed += item->outcome == QM_OUTCOME_FAILED;
-        print_item(o, item, out->text);
-        json_builder_begin_object(out->json);
-        cli_json_string(out->json, "vm", item->vm);
-        cli_json_string(out->json, "result", outcomes[item->outcome]);
-        cli_json_string(out->json, "vault", item->vault);
-        cli_json_string(out->json, "node", item->node);
-        cli_json_string(out->json, "reason", item->reason);
-        cli_json_list(out->json, "steps", item->steps);
-        cli_handover_json(out->json, &item->handover);
-        json_builder_end_object(out->json);
-    }
-    json_builder_end_array(out->json);
+    CLI_JSON_ARRAY (out->json, "vms")
+        QM_EACH_IN (const qm_protect_item, item, items) {
+            failed += item->outcome == QM_OUTCOME_FAILED;
+            print_item(o, item, out->text);
+            CLI_JSON_ELEMENT (out->json) {
+                cli_json_string(out->json, "vm", item->vm);
+                cli_json_string(out->json, "result", outcomes[item->outcome]);
+                cli_json_string(out->json, "vault", item->vault);
+                cli_json_string(out->json, "node", item->node);
+                cli_json_string(out->json, "reason", item->reason);
+                cli_json_list(out->json, "steps", item->steps);
+                cli_handover_json(out->json, &item->handover);
+            }
+        }
     if (items->len == 0)
         g_string_append(out->text, "There is no VM to protect.\n");
     if (failed > 0)

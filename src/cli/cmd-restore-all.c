@@ -27,15 +27,15 @@ print_vm(const qm_lost_vm *vm, cli_table *t, JsonBuilder *b)
 
     cli_table_row(t, vm->name, state_of(vm), time,
                   vm->node != NULL ? vm->node : "-", disks, NULL);
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", vm->name);
-    cli_json_string(b, "state", state_of(vm));
-    cli_json_string(b, "point", p != NULL ? p->id : NULL);
-    cli_json_time(b, "time", p != NULL ? p->label.time_us : 0);
-    cli_json_list(b, "disks", vm->disks);
-    cli_json_string(b, "node", vm->node);
-    cli_json_error(b, "error", vm->error);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "vm", vm->name);
+        cli_json_string(b, "state", state_of(vm));
+        cli_json_string(b, "point", p != NULL ? p->id : NULL);
+        cli_json_time(b, "time", p != NULL ? p->label.time_us : 0);
+        cli_json_list(b, "disks", vm->disks);
+        cli_json_string(b, "node", vm->node);
+        cli_json_error(b, "error", vm->error);
+    }
 }
 
 static void
@@ -49,10 +49,9 @@ print(const qm_restore_all_result *r, cli_output *out)
                                line[1] == NULL ? "\n" : "");
     cli_json_list(out->json, "missing", r->missing);
     cli_json_bool(out->json, "backups_scheduled", r->scheduled);
-    cli_json_array(out->json, "vms");
-    QM_EACH_IN (const qm_lost_vm, vm, r->vms)
-        print_vm(vm, t, out->json);
-    json_builder_end_array(out->json);
+    CLI_JSON_ARRAY (out->json, "vms")
+        QM_EACH_IN (const qm_lost_vm, vm, r->vms)
+            print_vm(vm, t, out->json);
     cli_table_print(t, out->text);
     QM_EACH_IN (const qm_lost_vm, vm, r->vms)
         if (vm->error != NULL)

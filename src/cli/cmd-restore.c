@@ -48,25 +48,24 @@ list(const cli_options *o, const char *vm, const char *dir, cli_output *out,
                           error))
         return false;
     qm__points_warn(&o->op, points);
-    cli_json_array(out->json, "backups");
-    QM_EACH_IN (const qm_backup_point, p, points) {
-        const char *level = p->number > 0 ? "incremental" : "full";
-        g_autofree char *time = qm__local_time(p->label.time_us);
-        const char *state = p->damage != NULL       ? "damaged"
-                            : p->label.data != NULL ? "ok"
-                                                    : "unchecked";
+    CLI_JSON_ARRAY (out->json, "backups")
+        QM_EACH_IN (const qm_backup_point, p, points) {
+            const char *level = p->number > 0 ? "incremental" : "full";
+            g_autofree char *time = qm__local_time(p->label.time_us);
+            const char *state = p->damage != NULL       ? "damaged"
+                                : p->label.data != NULL ? "ok"
+                                                        : "unchecked";
 
-        damaged += p->damage != NULL;
-        cli_table_row(t, p->id, time, level, state, NULL);
-        json_builder_begin_object(out->json);
-        cli_json_string(out->json, "point", p->id);
-        cli_json_time(out->json, "time", p->label.time_us);
-        cli_json_string(out->json, "level", level);
-        cli_json_string(out->json, "state", state);
-        cli_json_string(out->json, "damage", p->damage);
-        json_builder_end_object(out->json);
-    }
-    json_builder_end_array(out->json);
+            damaged += p->damage != NULL;
+            cli_table_row(t, p->id, time, level, state, NULL);
+            CLI_JSON_ELEMENT (out->json) {
+                cli_json_string(out->json, "point", p->id);
+                cli_json_time(out->json, "time", p->label.time_us);
+                cli_json_string(out->json, "level", level);
+                cli_json_string(out->json, "state", state);
+                cli_json_string(out->json, "damage", p->damage);
+            }
+        }
     if (points->len > 0)
         cli_table_print(t, out->text);
     else

@@ -15,20 +15,21 @@ static void
 print_json(const qm_backup_schedule *s, const char *at, const char *days,
            JsonBuilder *b)
 {
-    cli_json_object(b, "schedule");
-    cli_json_string(b, "directory", s->directory);
-    cli_json_string(b, "at", at);
-    cli_json_string(b, "days", days);
-    cli_json_time(b, "next", qm__backup_schedule_next(s, g_get_real_time()));
-    cli_json_number(b, "keep", s->keep);
-    cli_json_number(b, "keep_daily", s->keep_daily);
-    cli_json_number(b, "keep_weekly", s->keep_weekly);
-    cli_json_number(b, "keep_monthly", s->keep_monthly);
-    cli_json_number(b, "bandwidth", s->bandwidth);
-    cli_json_list(b, "exclude", s->exclude);
-    cli_json_bool(b, "rehearse", s->rehearse);
-    cli_json_string(b, "scratch", s->scratch);
-    json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, "schedule", true) {
+        cli_json_string(b, "directory", s->directory);
+        cli_json_string(b, "at", at);
+        cli_json_string(b, "days", days);
+        cli_json_time(b, "next",
+                      qm__backup_schedule_next(s, g_get_real_time()));
+        cli_json_number(b, "keep", s->keep);
+        cli_json_number(b, "keep_daily", s->keep_daily);
+        cli_json_number(b, "keep_weekly", s->keep_weekly);
+        cli_json_number(b, "keep_monthly", s->keep_monthly);
+        cli_json_number(b, "bandwidth", s->bandwidth);
+        cli_json_list(b, "exclude", s->exclude);
+        cli_json_bool(b, "rehearse", s->rehearse);
+        cli_json_string(b, "scratch", s->scratch);
+    }
 }
 
 static bool

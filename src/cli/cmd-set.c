@@ -7,6 +7,7 @@
 #include "cmd-vm.h"
 #include "config/param-table.h"
 #include "ops/vm/set-params.h"
+#include "cli.h"
 
 static void
 print_json(const qm_set_result *r, bool dry_run, JsonBuilder *b)
@@ -14,18 +15,17 @@ print_json(const qm_set_result *r, bool dry_run, JsonBuilder *b)
     cli_json_string(b, "resource", r->resource);
     cli_json_bool(b, "changed", r->changed);
     cli_json_bool(b, "dry_run", dry_run);
-    cli_json_array(b, "parameters");
-    QM_EACH_IN (const char, name, r->names) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "name", name);
-        cli_json_string(b, "value", qm__config_value(r->after, name));
-        cli_json_string(b, "previous", qm__config_value(r->before, name));
-        cli_json_string(b, "default", qm__config_value(NULL, name));
-        cli_json_bool(b, "configured",
-                      qm__config_given(r->after, name) != NULL);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "parameters")
+        QM_EACH_IN (const char, name, r->names)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "name", name);
+                cli_json_string(b, "value", qm__config_value(r->after, name));
+                cli_json_string(b, "previous",
+                                qm__config_value(r->before, name));
+                cli_json_string(b, "default", qm__config_value(NULL, name));
+                cli_json_bool(b, "configured",
+                              qm__config_given(r->after, name) != NULL);
+            }
 }
 
 static char *

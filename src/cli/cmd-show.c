@@ -10,6 +10,7 @@
 #include "ops/vm/policy.h"
 #include "ops/status/vm-details.h"
 #include "ops/diagnose/share-status.h"
+#include "cli.h"
 
 static void
 add_list(cli_table *t, const char *name, GStrv list)
@@ -89,19 +90,18 @@ details_json(const qm_details *d, const qm_hardware *h, JsonBuilder *b)
         cli_json_number(b, "cpu_percent", d->usage.cpu_percent);
         cli_json_number(b, "memory_used", d->usage.memory_used);
     }
-    cli_json_array(b, "disks");
-    for (guint i = 0; i < h->disks->len; i++) {
-        const qm_disk *disk = h->disks->pdata[i];
+    CLI_JSON_ARRAY (b, "disks")
+        for (guint i = 0; i < h->disks->len; i++) {
+            const qm_disk *disk = h->disks->pdata[i];
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "disk", disk->target);
-        cli_json_string(b, "kind", disk->kind);
-        cli_json_string(b, "source", disk->location);
-        cli_json_bool(b, "drive", disk->drive);
-        cli_json_number(b, "size", size_of(d, i));
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "disk", disk->target);
+                cli_json_string(b, "kind", disk->kind);
+                cli_json_string(b, "source", disk->location);
+                cli_json_bool(b, "drive", disk->drive);
+                cli_json_number(b, "size", size_of(d, i));
+            }
+        }
     cli_json_list(b, "addresses", d->usage.addresses);
 }
 

@@ -24,16 +24,16 @@ kind_of(const qm_snapshot_result *r, const qm_vm_snapshot *s)
 static void
 add_json(JsonBuilder *b, const qm_vm_snapshot *s, const qm_snapshot_result *r)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "name", s->name);
-    cli_json_time(b, "time", s->time_s * QM_S);
-    cli_json_string(b, "kind", kind_of(r, s));
-    cli_json_bool(b, "memory", s->memory);
-    cli_json_bool(b, "current", s->current);
-    cli_json_bool(b, "deleting", g_strcmp0(s->name, r->deleting) == 0);
-    cli_json_string(b, "parent", s->parent);
-    cli_json_string(b, "description", s->description);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "name", s->name);
+        cli_json_time(b, "time", s->time_s * QM_S);
+        cli_json_string(b, "kind", kind_of(r, s));
+        cli_json_bool(b, "memory", s->memory);
+        cli_json_bool(b, "current", s->current);
+        cli_json_bool(b, "deleting", g_strcmp0(s->name, r->deleting) == 0);
+        cli_json_string(b, "parent", s->parent);
+        cli_json_string(b, "description", s->description);
+    }
 }
 
 static void
@@ -47,10 +47,9 @@ print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
                     r->resumed  ? "resumed"
                     : r->booted ? "booted"
                                 : NULL);
-    cli_json_array(b, "snapshots");
-    QM_EACH_IN (const qm_vm_snapshot, s, snapshots)
-        add_json(b, s, r);
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "snapshots")
+        QM_EACH_IN (const qm_vm_snapshot, s, snapshots)
+            add_json(b, s, r);
 }
 
 static void

@@ -170,32 +170,34 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
 static void
 print_gates(JsonBuilder *b, const qm_vm_report *look, bool steady)
 {
-    cli_json_array(b, "gates");
-    QM_EACH_IN (const qm_gate_report, gate, look->gates) {
-        const qm_gate_status *s = &gate->status;
+    CLI_JSON_ARRAY (b, "gates")
+        QM_EACH_IN (const qm_gate_report, gate, look->gates) {
+            const qm_gate_status *s = &gate->status;
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "disk", gate->disk);
-        cli_json_string(b, "state",
-                        gate->runs ? qm__gate_state_name(s->state) : NULL);
-        cli_json_number(b, "pid", gate->runs ? (uint64_t) s->pid : 0);
-        cli_json_number(b, "client_pid",
-                        gate->runs ? (uint64_t) s->client_pid : 0);
-        cli_json_bool(b, "unfenced", gate->runs && s->unfenced);
-        cli_json_string(b, "protocol",
-                        s->protocol[0] != '\0' ? s->protocol : NULL);
-        cli_json_number(b, "reconnects", s->reconnects);
-        if (!steady) {
-            cli_json_number(b, "read_bytes", s->read_bytes);
-            cli_json_number(b, "written_bytes", s->written_bytes);
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "disk", gate->disk);
+                cli_json_string(b, "state",
+                                gate->runs ? qm__gate_state_name(s->state)
+                                           : NULL);
+                cli_json_number(b, "pid", gate->runs ? (uint64_t) s->pid : 0);
+                cli_json_number(b, "client_pid",
+                                gate->runs ? (uint64_t) s->client_pid : 0);
+                cli_json_bool(b, "unfenced", gate->runs && s->unfenced);
+                cli_json_string(b, "protocol",
+                                s->protocol[0] != '\0' ? s->protocol : NULL);
+                cli_json_number(b, "reconnects", s->reconnects);
+                if (!steady) {
+                    cli_json_number(b, "read_bytes", s->read_bytes);
+                    cli_json_number(b, "written_bytes", s->written_bytes);
+                }
+                cli_json_string(b, "reason",
+                                s->reason[0] != '\0' ? s->reason : NULL);
+                cli_json_string(b, "path", s->path[0] != '\0' ? s->path : NULL);
+                cli_json_number(b, "paths", s->paths);
+                cli_json_string(b, "broken_paths",
+                                s->broken > 0 ? s->lame : NULL);
+            }
         }
-        cli_json_string(b, "reason", s->reason[0] != '\0' ? s->reason : NULL);
-        cli_json_string(b, "path", s->path[0] != '\0' ? s->path : NULL);
-        cli_json_number(b, "paths", s->paths);
-        cli_json_string(b, "broken_paths", s->broken > 0 ? s->lame : NULL);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
 }
 
 /* When the disks were compared last, as far as this node knows. */
@@ -216,24 +218,21 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
     g_autofree char *mend = down != NULL ? qm__outage_fix(down) : NULL;
     g_autofree char *text = down != NULL ? qm__outage_text(down) : NULL;
 
-    if (!cli_json_object_if(b, "down", down != NULL))
-        return;
-    cli_json_string(b, "cause", qm__outage_cause(down));
-    cli_json_string(b, "text", text);
-    cli_json_string(b, "lost_node", down->lost);
-    cli_json_bool(b, "recovering", down->recovering);
-    cli_json_bool(b, "fencing_fails", down->cannot_fence);
-    cli_json_array(b, "failures");
-    QM_EACH_IN (const qm_node_failure, f, down->failures) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "node", f->node);
-        cli_json_string(b, "action", f->action);
-        cli_json_string(b, "reason", f->reason);
-        json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, "down", down != NULL) {
+        cli_json_string(b, "cause", qm__outage_cause(down));
+        cli_json_string(b, "text", text);
+        cli_json_string(b, "lost_node", down->lost);
+        cli_json_bool(b, "recovering", down->recovering);
+        cli_json_bool(b, "fencing_fails", down->cannot_fence);
+        CLI_JSON_ARRAY (b, "failures")
+            QM_EACH_IN (const qm_node_failure, f, down->failures)
+                CLI_JSON_ELEMENT (b) {
+                    cli_json_string(b, "node", f->node);
+                    cli_json_string(b, "action", f->action);
+                    cli_json_string(b, "reason", f->reason);
+                }
+        cli_json_string(b, "fix", mend);
     }
-    json_builder_end_array(b);
-    cli_json_string(b, "fix", mend);
-    json_builder_end_object(b);
 }
 
 static void
@@ -250,23 +249,21 @@ print_time(JsonBuilder *b, int64_t time_us)
 static void
 print_failover(JsonBuilder *b, const qm_failover_status *f)
 {
-    if (!cli_json_object_if(b, "failover", f != NULL))
-        return;
-    cli_json_string(b, "state", qm__failover_state_name(f->state));
-    cli_json_string(b, "text", f->text);
-    print_time(b, f->time);
-    cli_json_array(b, "nodes");
-    QM_EACH_ITEM (const qm_failover_node, n, f->nodes) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "node", n->node);
-        cli_json_string(b, "state", qm__failover_state_name(n->state));
-        cli_json_string(b, "reason", n->reason);
-        cli_json_string(b, "inspected", n->inspected);
-        print_time(b, n->time);
-        json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, "failover", f != NULL) {
+        cli_json_string(b, "state", qm__failover_state_name(f->state));
+        cli_json_string(b, "text", f->text);
+        print_time(b, f->time);
+        CLI_JSON_ARRAY (b, "nodes")
+            QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
+                CLI_JSON_ELEMENT (b) {
+                    cli_json_string(b, "node", n->node);
+                    cli_json_string(b, "state",
+                                    qm__failover_state_name(n->state));
+                    cli_json_string(b, "reason", n->reason);
+                    cli_json_string(b, "inspected", n->inspected);
+                    print_time(b, n->time);
+                }
     }
-    json_builder_end_array(b);
-    json_builder_end_object(b);
 }
 
 static void
@@ -276,16 +273,14 @@ print_problems(JsonBuilder *b, const qm_vm_report *look,
     g_autoptr(GArray) problems =
         qm__vm_problems(look, status, g_get_real_time());
 
-    cli_json_array(b, "problems");
-    QM_EACH_ITEM (const qm_vm_problem, p, problems) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "topic", qm__problem_topic_name(p->topic));
-        cli_json_string(b, "severity", p->error ? "error" : "warning");
-        cli_json_string(b, "text", p->text);
-        cli_json_string(b, "fix", p->fix);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "problems")
+        QM_EACH_ITEM (const qm_vm_problem, p, problems)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "topic", qm__problem_topic_name(p->topic));
+                cli_json_string(b, "severity", p->error ? "error" : "warning");
+                cli_json_string(b, "text", p->text);
+                cli_json_string(b, "fix", p->fix);
+            }
 }
 
 /* Null: not known. */
@@ -305,33 +300,34 @@ void
 cli_status_json(JsonBuilder *b, const qm_vm_report *look,
                 const qm_vm_status *standing, bool steady)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "resource", look->target->resource);
-    cli_json_string(b, "vault", look->target->vault);
-    cli_json_bool(b, "allow_unfenced", look->target->unfenced);
-    cli_json_error(b, "error", look->error);
-    if (look->away != NULL)
-        cli_json_string(b, "away", or_dash(look->away->node));
-    print_standing(b, standing);
-    print_problems(b, look, standing);
-    if (look->error == NULL) {
-        cli_json_vm(b, look->info.name, look->info.uuid);
-        cli_json_record(b, &look->record);
-        cli_json_string(b, "cause", look->cause); /* replaces the record's */
-        cli_json_number(b, "image_capacity", look->info.image_capacity);
-        print_gates(b, look, steady);
-        cli_json_number(b, "ungated_disks", look->ungated_disks);
-        cli_json_number(b, "reserved_disks", look->reserved->len);
-        cli_json_number(b, "lvm_disks", look->volumes->len);
-        cli_json_number(b, "fenced_rbd_disks",
-                        qm__fencing_reports_fenced(look->fencing));
-        cli_disks_now_json(b, look->sources);
-        cli_pending_json(b, look);
-        cli_backup_json(b, look);
-        if (!steady)
-            print_age(b, look);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "resource", look->target->resource);
+        cli_json_string(b, "vault", look->target->vault);
+        cli_json_bool(b, "allow_unfenced", look->target->unfenced);
+        cli_json_error(b, "error", look->error);
+        if (look->away != NULL)
+            cli_json_string(b, "away", or_dash(look->away->node));
+        print_standing(b, standing);
+        print_problems(b, look, standing);
+        if (look->error == NULL) {
+            cli_json_vm(b, look->info.name, look->info.uuid);
+            cli_json_record(b, &look->record);
+            /* This replaces the record's. */
+            cli_json_string(b, "cause", look->cause);
+            cli_json_number(b, "image_capacity", look->info.image_capacity);
+            print_gates(b, look, steady);
+            cli_json_number(b, "ungated_disks", look->ungated_disks);
+            cli_json_number(b, "reserved_disks", look->reserved->len);
+            cli_json_number(b, "lvm_disks", look->volumes->len);
+            cli_json_number(b, "fenced_rbd_disks",
+                            qm__fencing_reports_fenced(look->fencing));
+            cli_disks_now_json(b, look->sources);
+            cli_pending_json(b, look);
+            cli_backup_json(b, look);
+            if (!steady)
+                print_age(b, look);
+        }
     }
-    json_builder_end_object(b);
 }
 
 static void
@@ -340,17 +336,17 @@ add_node(JsonBuilder *b, const qm_snapshot *scene, const qm_status_node *n)
     g_auto(GStrv) returns = qm__drain_record_read(scene->cib, n->name);
     bool online = n->online;
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "node", n->name);
-    cli_json_bool(b, "online", online);
-    cli_json_bool(b, "standby", n->standby);
-    cli_json_bool(b, "maintenance", n->maintenance);
-    cli_json_bool(b, "lost", !online && n->unclean);
-    cli_json_bool(
-        b, "quorum_needs",
-        qm__others_need_vote(scene->monitor, scene->quorum_needs, n->name));
-    cli_json_list(b, "returns", returns);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "node", n->name);
+        cli_json_bool(b, "online", online);
+        cli_json_bool(b, "standby", n->standby);
+        cli_json_bool(b, "maintenance", n->maintenance);
+        cli_json_bool(b, "lost", !online && n->unclean);
+        cli_json_bool(
+            b, "quorum_needs",
+            qm__others_need_vote(scene->monitor, scene->quorum_needs, n->name));
+        cli_json_list(b, "returns", returns);
+    }
 }
 
 void
@@ -359,26 +355,23 @@ cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
     g_autoptr(qm_blocker) blocker =
         qm__blocker_of_cluster(scene->cib, scene->monitor);
 
-    cli_json_array(b, "nodes");
-    QM_EACH (n, scene->monitor != NULL ? scene->monitor->hosts : NULL)
-        add_node(b, scene, n);
-    json_builder_end_array(b);
-    if (!cli_json_object_if(b, "blocked", blocker != NULL))
-        return;
-    cli_json_string(b, "cause", qm__blocker_name(blocker->kind));
-    cli_json_string(b, "text", blocker->text);
-    cli_json_string(b, "fix", blocker->fix);
-    json_builder_end_object(b);
+    CLI_JSON_ARRAY (b, "nodes")
+        QM_EACH (n, scene->monitor != NULL ? scene->monitor->hosts : NULL)
+            add_node(b, scene, n);
+    CLI_JSON_OBJECT (b, "blocked", blocker != NULL) {
+        cli_json_string(b, "cause", qm__blocker_name(blocker->kind));
+        cli_json_string(b, "text", blocker->text);
+        cli_json_string(b, "fix", blocker->fix);
+    }
 }
 
 static void
 print_json(const GPtrArray *looks, const GArray *standings, JsonBuilder *b)
 {
-    cli_json_array(b, "vms");
-    for (guint i = 0; i < looks->len; i++)
-        cli_status_json(b, looks->pdata[i],
-                        &g_array_index(standings, qm_vm_status, i), false);
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "vms")
+        for (guint i = 0; i < looks->len; i++)
+            cli_status_json(b, looks->pdata[i],
+                            &g_array_index(standings, qm_vm_status, i), false);
 }
 
 static bool

@@ -41,18 +41,17 @@ print_text(const qm_vault_create_result *c, GString *out)
 static void
 print_disks(const qm_vault_create_result *c, JsonBuilder *b)
 {
-    cli_json_array(b, "disks");
-    QM_EACH_IN (const qm_disk_check, check, c->checks) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "disk", check->disk->target);
-        cli_json_string(b, "portal", check->disk->url->portal);
-        cli_json_string(b, "target", check->disk->url->iqn);
-        cli_json_number(b, "lun", (uint64_t) check->disk->url->lun);
-        cli_json_string(b, "check", qm__disk_result_name(check->result));
-        cli_json_number(b, "size", check->size);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "disks")
+        QM_EACH_IN (const qm_disk_check, check, c->checks)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "disk", check->disk->target);
+                cli_json_string(b, "portal", check->disk->url->portal);
+                cli_json_string(b, "target", check->disk->url->iqn);
+                cli_json_number(b, "lun", (uint64_t) check->disk->url->lun);
+                cli_json_string(b, "check",
+                                qm__disk_result_name(check->result));
+                cli_json_number(b, "size", check->size);
+            }
 }
 
 static void

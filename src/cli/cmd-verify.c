@@ -60,41 +60,39 @@ print_text(const GPtrArray *vms, GString *out)
 static void
 print_node(JsonBuilder *b, const qm_verified_node *n)
 {
-    json_builder_begin_object(b);
-    cli_json_string(b, "node", n->node);
-    cli_json_string(b, "state", qm__rehearsal_state_name(n->result->state));
-    if (n->result->time != 0)
-        cli_json_time(b, "time", n->result->time);
-    else
-        cli_json_string(b, "time", NULL);
-    cli_json_bool(b, "outdated", n->result->outdated);
-    cli_json_string(b, "reason", n->result->reason);
-    cli_json_string(b, "inspected", n->result->inspected);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_string(b, "node", n->node);
+        cli_json_string(b, "state", qm__rehearsal_state_name(n->result->state));
+        if (n->result->time != 0)
+            cli_json_time(b, "time", n->result->time);
+        else
+            cli_json_string(b, "time", NULL);
+        cli_json_bool(b, "outdated", n->result->outdated);
+        cli_json_string(b, "reason", n->result->reason);
+        cli_json_string(b, "inspected", n->result->inspected);
+    }
 }
 
 static void
 print_json(const GPtrArray *vms, bool ok, JsonBuilder *b)
 {
     cli_json_bool(b, "ok", ok);
-    cli_json_array(b, "vms");
-    QM_EACH_IN (const qm_verified_vm, vm, vms) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", vm->resource);
-        cli_json_string(b, "owner", vm->owner);
-        cli_json_array(b, "can_fail_over_to");
-        if (vm->failover != NULL && vm->failover->state == QM_FAILOVER_READY)
-            QM_EACH_ITEM (const qm_failover_node, n, vm->failover->nodes)
-                if (n->state == QM_FAILOVER_READY)
-                    json_builder_add_string_value(b, n->node);
-        json_builder_end_array(b);
-        cli_json_array(b, "nodes");
-        QM_EACH_IN (const qm_verified_node, n, vm->nodes)
-            print_node(b, n);
-        json_builder_end_array(b);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, "vms")
+        QM_EACH_IN (const qm_verified_vm, vm, vms)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "resource", vm->resource);
+                cli_json_string(b, "owner", vm->owner);
+                CLI_JSON_ARRAY (b, "can_fail_over_to")
+                    if (vm->failover != NULL &&
+                        vm->failover->state == QM_FAILOVER_READY)
+                        QM_EACH_ITEM (const qm_failover_node, n,
+                                      vm->failover->nodes)
+                            if (n->state == QM_FAILOVER_READY)
+                                json_builder_add_string_value(b, n->node);
+                CLI_JSON_ARRAY (b, "nodes")
+                    QM_EACH_IN (const qm_verified_node, n, vm->nodes)
+                        print_node(b, n);
+            }
 }
 
 bool

@@ -6,34 +6,33 @@
 #include "config.h"
 #include <inttypes.h>
 #include "effects.h"
+#include "cli.h"
 
 void
 cli_effects_json(JsonBuilder *b, const char *key, const GPtrArray *effects)
 {
-    json_builder_set_member_name(b, key);
     if (effects == NULL) {
-        json_builder_add_null_value(b);
+        cli_json_string(b, key, NULL);
         return;
     }
-    json_builder_begin_array(b);
-    QM_EACH_IN (const qm_effect, e, effects) {
-        g_autofree char *text = qm__effect_text(e);
+    CLI_JSON_ARRAY (b, key)
+        QM_EACH_IN (const qm_effect, e, effects) {
+            g_autofree char *text = qm__effect_text(e);
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", e->resource);
-        cli_json_string(b, "action", qm__effect_name(e->kind));
-        cli_json_string(b, "node", e->node);
-        cli_json_string(b, "to", e->to);
-        cli_json_bool(b, "vm", e->vm);
-        cli_json_bool(b, "harmful", e->impact == QM_IMPACT_HARMFUL);
-        cli_json_bool(b, "side_effect", e->impact == QM_IMPACT_SIDE);
-        cli_json_bool(b, "reboot", e->reboot != NULL);
-        cli_json_string(b, "constraint", e->constraint);
-        cli_json_string(b, "cause", e->cause);
-        cli_json_string(b, "text", text);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "resource", e->resource);
+                cli_json_string(b, "action", qm__effect_name(e->kind));
+                cli_json_string(b, "node", e->node);
+                cli_json_string(b, "to", e->to);
+                cli_json_bool(b, "vm", e->vm);
+                cli_json_bool(b, "harmful", e->impact == QM_IMPACT_HARMFUL);
+                cli_json_bool(b, "side_effect", e->impact == QM_IMPACT_SIDE);
+                cli_json_bool(b, "reboot", e->reboot != NULL);
+                cli_json_string(b, "constraint", e->constraint);
+                cli_json_string(b, "cause", e->cause);
+                cli_json_string(b, "text", text);
+            }
+        }
 }
 
 void
@@ -75,13 +74,12 @@ void
 cli_rehearsal_json(JsonBuilder *b, const qm_rehearsal *r)
 {
     cli_json_bool(b, "verified", r != NULL && qm__rehearsal_is_ready(r));
-    if (!cli_json_object_if(b, "rehearsal", r != NULL))
-        return;
-    cli_json_string(b, "state", qm__rehearsal_state_name(r->state));
-    cli_json_time(b, "time", r->time);
-    cli_json_number_if(b, "age_s", r->time > 0, age_of(r));
-    cli_json_bool(b, "outdated", r->outdated);
-    cli_json_string(b, "reason", r->reason);
-    cli_json_string(b, "inspected", r->inspected);
-    json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, "rehearsal", r != NULL) {
+        cli_json_string(b, "state", qm__rehearsal_state_name(r->state));
+        cli_json_time(b, "time", r->time);
+        cli_json_number_if(b, "age_s", r->time > 0, age_of(r));
+        cli_json_bool(b, "outdated", r->outdated);
+        cli_json_string(b, "reason", r->reason);
+        cli_json_string(b, "inspected", r->inspected);
+    }
 }

@@ -9,6 +9,7 @@
 #include "moves.h"
 #include "terminal/output.h"
 #include "config/params.h"
+#include "cli.h"
 
 #define BAR 20 /* characters */
 
@@ -63,18 +64,18 @@ cli_move_line(const qm_migration *m)
 static void
 side_json(JsonBuilder *b, const char *key, const qm_job *job)
 {
-    cli_json_object(b, key);
-    cli_json_string(b, "phase", qm__phase_name(job->phase));
-    cli_json_number(b, "bytes", job->bytes);
-    cli_json_number(b, "total", job->total);
-    cli_json_number(b, "rate", job->rate);
-    cli_json_number(b, "dirty_rate", job->dirty_rate);
-    cli_json_number(b, "throttle", job->throttle);
-    cli_json_number(b, "expected_pause_ms", job->expected_pause_ms);
-    cli_json_number(b, "pause_ms", job->pause_ms);
-    cli_json_number(b, "elapsed_ms", job->elapsed_ms);
-    cli_json_string(b, "text", job->text);
-    json_builder_end_object(b);
+    CLI_JSON_OBJECT (b, key, true) {
+        cli_json_string(b, "phase", qm__phase_name(job->phase));
+        cli_json_number(b, "bytes", job->bytes);
+        cli_json_number(b, "total", job->total);
+        cli_json_number(b, "rate", job->rate);
+        cli_json_number(b, "dirty_rate", job->dirty_rate);
+        cli_json_number(b, "throttle", job->throttle);
+        cli_json_number(b, "expected_pause_ms", job->expected_pause_ms);
+        cli_json_number(b, "pause_ms", job->pause_ms);
+        cli_json_number(b, "elapsed_ms", job->elapsed_ms);
+        cli_json_string(b, "text", job->text);
+    }
 }
 
 void
@@ -82,21 +83,21 @@ cli_move_json(JsonBuilder *b, const qm_migration *m)
 {
     const qm_job *job = qm__migration_lead(m);
 
-    json_builder_begin_object(b);
-    cli_json_vm(b, job->name, job->uuid);
-    cli_json_string(b, "resource", job->resource);
-    cli_json_string(b, "from", job->source_name);
-    cli_json_string(b, "to", job->target_name);
-    cli_json_string(b, "mode", job->live ? "live" : "quick");
-    cli_json_string(b, "transport", qm__transport_kind(job->direct)->name);
-    cli_json_string(b, "phase", qm__phase_name(qm__migration_phase(m)));
-    cli_json_number(b, "percent", qm__migration_percent(m));
-    cli_json_number(b, "image_id", job->image_id);
-    if (m->has_source)
-        side_json(b, "source", &m->source);
-    if (m->has_target)
-        side_json(b, "target", &m->target);
-    json_builder_end_object(b);
+    CLI_JSON_ELEMENT (b) {
+        cli_json_vm(b, job->name, job->uuid);
+        cli_json_string(b, "resource", job->resource);
+        cli_json_string(b, "from", job->source_name);
+        cli_json_string(b, "to", job->target_name);
+        cli_json_string(b, "mode", job->live ? "live" : "quick");
+        cli_json_string(b, "transport", qm__transport_kind(job->direct)->name);
+        cli_json_string(b, "phase", qm__phase_name(qm__migration_phase(m)));
+        cli_json_number(b, "percent", qm__migration_percent(m));
+        cli_json_number(b, "image_id", job->image_id);
+        if (m->has_source)
+            side_json(b, "source", &m->source);
+        if (m->has_target)
+            side_json(b, "target", &m->target);
+    }
 }
 
 void

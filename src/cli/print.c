@@ -9,23 +9,23 @@
 #include "cmd-vm.h"
 #include "base/timeouts.h"
 #include "pacemaker/backup-failure.h"
+#include "cli.h"
 
 static void
 disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
            const GPtrArray *disks)
 {
-    cli_json_array(b, name);
-    QM_EACH_IN (const qm_disk, s, disks) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "disk", s->target);
-        cli_json_string(b, "source", s->source);
-        cli_json_string(b, "only_on",
-                        s->place == QM_SOURCE_HOST ? note->node : NULL);
-        cli_json_bool(b, "snapshot", s->snapshot);
-        cli_json_number(b, "since_us", (uint64_t) MAX(note->time_us, 0));
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    CLI_JSON_ARRAY (b, name)
+        QM_EACH_IN (const qm_disk, s, disks)
+            CLI_JSON_ELEMENT (b) {
+                cli_json_string(b, "disk", s->target);
+                cli_json_string(b, "source", s->source);
+                cli_json_string(b, "only_on",
+                                s->place == QM_SOURCE_HOST ? note->node : NULL);
+                cli_json_bool(b, "snapshot", s->snapshot);
+                cli_json_number(b, "since_us",
+                                (uint64_t) MAX(note->time_us, 0));
+            }
 }
 
 void
@@ -114,20 +114,18 @@ cli_backup_json(JsonBuilder *b, const qm_vm_report *look)
     const qm_data_note *d = look->sources != NULL ? &look->sources->data : NULL;
     qm_restore_test test = qm__restore_test(look->target->restore_test);
 
-    if (cli_json_object_if(b, "restore_test", test.time_us != 0)) {
+    CLI_JSON_OBJECT (b, "restore_test", test.time_us != 0) {
         cli_json_time(b, "time", test.time_us);
         cli_json_string(b, "result", qm__restore_verdict_name(test.verdict));
         cli_json_string(b, "detail", test.detail);
-        json_builder_end_object(b);
     }
-    if (!cli_json_object_if(b, "backup",
-                            d != NULL && (d->backup_us != 0 ||
-                                          qm__vm_backup_error(look) != NULL)))
-        return;
-    cli_json_time(b, "time", d->backup_us);
-    cli_json_string(b, "directory", d->backup_dir);
-    cli_json_string(b, "error", qm__vm_backup_error(look));
-    json_builder_end_object(b);
+    CLI_JSON_OBJECT (
+        b, "backup",
+        d != NULL && (d->backup_us != 0 || qm__vm_backup_error(look) != NULL)) {
+        cli_json_time(b, "time", d->backup_us);
+        cli_json_string(b, "directory", d->backup_dir);
+        cli_json_string(b, "error", qm__vm_backup_error(look));
+    }
 }
 
 /* A failure is among its problems. */

@@ -9,6 +9,7 @@
 #include "print.h"
 #include "status.h"
 #include "cmd-events.h"
+#include "cli.h"
 
 typedef struct {
     bool json, brief;
@@ -38,18 +39,17 @@ add_vms(JsonBuilder *b, printed *p, const qm_status_update *u)
 {
     bool any = false;
 
-    cli_json_array(b, "vms");
-    for (guint i = 0; i < u->touched->len; i++) {
-        guint k = g_array_index(u->touched, guint, i);
-        const qm_vm_status *status =
-            &g_array_index(u->all.statuses, qm_vm_status, k);
+    CLI_JSON_ARRAY (b, "vms")
+        for (guint i = 0; i < u->touched->len; i++) {
+            guint k = g_array_index(u->touched, guint, i);
+            const qm_vm_status *status =
+                &g_array_index(u->all.statuses, qm_vm_status, k);
 
-        if (!is_new(p, u->all.vms->pdata[k], status))
-            continue;
-        cli_status_json(b, u->all.vms->pdata[k], status, false);
-        any = true;
-    }
-    json_builder_end_array(b);
+            if (!is_new(p, u->all.vms->pdata[k], status))
+                continue;
+            cli_status_json(b, u->all.vms->pdata[k], status, false);
+            any = true;
+        }
     return any;
 }
 
