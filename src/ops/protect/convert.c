@@ -267,10 +267,8 @@ compare_with_file(protection *p)
 
 /* --- the changes --------------------------------------------------------- */
 
-static void note(protection *p, const char *format, ...) G_GNUC_PRINTF(2, 3);
-
-static void
-note(protection *p, const char *format, ...)
+void
+qm__step_add(GStrv *steps, const char *format, ...)
 {
     g_autofree char *text = NULL;
     va_list args;
@@ -278,7 +276,7 @@ note(protection *p, const char *format, ...)
     va_start(args, format);
     text = g_strdup_vprintf(format, args);
     va_end(args);
-    qm__strv_append(&p->changes, text);
+    qm__strv_append(steps, text);
 }
 
 static bool
@@ -297,17 +295,17 @@ list_operations(protection *p, const qm_cib_rsc *old, const qm_cib_rsc *new)
         const qm_cib_op *was = qm__rsc_op(old, op->name);
 
         if (!has_operation(old, op->id))
-            note(p, "add the operation %s, with %s%s", op->name,
-                 op->timeout != NULL ? "timeout="
-                                     : "the timeout of op_defaults",
-                 op->timeout != NULL ? op->timeout : "");
+            qm__step_add(
+                &p->changes, "add the operation %s, with %s%s", op->name,
+                op->timeout != NULL ? "timeout=" : "the timeout of op_defaults",
+                op->timeout != NULL ? op->timeout : "");
         else if (was->timeout == NULL && op->timeout != NULL)
-            note(p, "set timeout=%s for the operation %s", op->timeout,
-                 op->name);
+            qm__step_add(&p->changes, "set timeout=%s for the operation %s",
+                         op->timeout, op->name);
     }
     QM_EACH (op, old->ops)
         if (!has_operation(new, op->id))
-            note(p, "remove the operation %s", op->name);
+            qm__step_add(&p->changes, "remove the operation %s", op->name);
 }
 
 static void
@@ -317,7 +315,8 @@ list_attributes(protection *p, const char *kind, const qm_attr *old,
     QM_EACH (a, new)
         if (a->value == qm__attr(new, a->name) &&
             !qm__same(a->value, qm__attr(old, a->name)))
-            note(p, "set the %s %s=%s", kind, a->name, a->value);
+            qm__step_add(&p->changes, "set the %s %s=%s", kind, a->name,
+                         a->value);
 }
 
 /* @flat: @cib, in which the resource has its template's settings. */
@@ -330,24 +329,28 @@ list_changes(protection *p, const qm_cib *cib, const qm_cib *flat,
     const qm_cib_rsc *old = qm__cib_primitive(flat, id);
     const qm_cib_rsc *new = qm__cib_primitive(converted, id);
 
-    note(p,
-         "give resource %s the agent ocf:quickmig:VirtualMachine, and keep its "
-         "parameters in the template " QM_BEFORE_PREFIX "%s",
-         id, id);
+    qm__step_add(
+        &p->changes,
+        "give resource %s the agent ocf:quickmig:VirtualMachine, and keep its "
+        "parameters in the template " QM_BEFORE_PREFIX "%s",
+        id, id);
     if (template != NULL)
-        note(p, "replace its template %s with a copy of its settings",
-             template->id);
+        qm__step_add(&p->changes,
+                     "replace its template %s with a copy of its settings",
+                     template->id);
     QM_EACH (tag, converted->tags)
         if (template != NULL && !g_hash_table_contains(cib->ids, tag->id))
-            note(p, "let the constraints on %s name the new tag %s instead",
-                 template->id, tag->id);
+            qm__step_add(
+                &p->changes,
+                "let the constraints on %s name the new tag %s instead",
+                template->id, tag->id);
     list_attributes(p, "parameter", NULL, new->params);
     list_attributes(p, "meta attribute", old->meta, new->meta);
     list_attributes(p, "utilization", old->utilization, new->utilization);
     list_operations(p, old, new);
     QM_EACH (c, converted->constraints)
         if (!g_hash_table_contains(cib->ids, c->id))
-            note(p, "add the constraint %s", c->id);
+            qm__step_add(&p->changes, "add the constraint %s", c->id);
 }
 
 static void

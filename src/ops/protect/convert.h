@@ -22,4 +22,7 @@ void qm__convert_withdraw(const qm_protect_result *p);
 
 extern const qm_remote_op qm__remote_test_file;
 
+/* Appends a line to a preview. */
+void qm__step_add(GStrv *steps, const char *format, ...) G_GNUC_PRINTF(2, 3);
+
 #endif

@@ -14,28 +14,18 @@
 #include "convert.h"
 #include "protect-anywhere.h"
 #include "ops/lookup/remote-vault.h"
-
-static void add(GPtrArray *steps, const char *format, ...) G_GNUC_PRINTF(2, 3);
-
-static void
-add(GPtrArray *steps, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    g_ptr_array_add(steps, g_strdup_vprintf(format, args));
-    va_end(args);
-}
+#include "base/strv.h"
 
 static void
-add_ties(GPtrArray *steps, const GPtrArray *ties)
+add_ties(GStrv *steps, const GPtrArray *ties)
 {
     QM_EACH_IN (const qm_storage_dep, t, ties)
-        add(steps, "colocate it with %s, which provides the %s: %s%s", t->id,
-            t->text,
-            t->cloned ? "started after it"
-                      : "saved before that moves, and restored after it",
-            t->with || t->after ? "" : " (already configured)");
+        qm__step_add(steps, "colocate it with %s, which provides the %s: %s%s",
+                     t->id, t->text,
+                     t->cloned
+                         ? "started after it"
+                         : "saved before that moves, and restored after it",
+                     t->with || t->after ? "" : " (already configured)");
 }
 
 static GStrv
@@ -43,43 +33,46 @@ list_steps(const qm_protect_result *p)
 {
     g_autofree char *speed = qm__speed(p->rate / 2, p->rate > 0 ? QM_S : 0);
     g_autofree char *handover = qm__handover_plan_text(&p->handover);
-    GPtrArray *steps = g_ptr_array_new();
+    GStrv steps = NULL;
 
-    add(steps, "%s the vault %s", p->formatted ? "take" : "make", p->url->text);
+    qm__step_add(&steps, "%s the vault %s", p->formatted ? "take" : "make",
+                 p->url->text);
     if (p->record.state == QM_STATE_SAVED)
-        add(steps, "resume from the memory that is saved there");
+        qm__step_add(&steps, "resume from the memory that is saved there");
     if (handover != NULL)
-        add(steps, "%s", handover);
+        qm__step_add(&steps, "%s", handover);
     else if (p->defined & QM_DEFINED_ACTIVE)
-        add(steps, p->request->restart || qm__domxml_why_unsaved(p->dom) != NULL
-                       ? "shut the guest down"
-                       : "save the guest");
+        qm__step_add(&steps, p->request->restart ||
+                                     qm__domxml_why_unsaved(p->dom) != NULL
+                                 ? "shut the guest down"
+                                 : "save the guest");
     if (qm__has_firmware_state(p->xml))
-        add(steps, "keep its UEFI variables and its TPM's state in the vault");
+        qm__step_add(
+            &steps, "keep its UEFI variables and its TPM's state in the vault");
     if (p->defined & QM_DEFINED_PERSISTENT)
-        add(steps, "remove its definition from libvirt (virsh undefine "
-                   "--keep-nvram --keep-tpm)");
+        qm__step_add(&steps,
+                     "remove its definition from libvirt (virsh undefine "
+                     "--keep-nvram --keep-tpm)");
     if (p->plan->properties != NULL)
-        add(steps,
+        qm__step_add(
+            &steps,
             "let Pacemaker move and start several VMs at a time on busy "
             "nodes, too (load-threshold=%s)",
             QM_LOAD_THRESHOLD);
     if (p->plan->daemon)
-        add(steps, "create the clone of the node daemon");
+        qm__step_add(&steps, "create the clone of the node daemon");
     if (p->before == NULL)
-        add(steps, "create its resource, with timeouts for %s (%s)",
-            p->rate > 0 ? speed : "100 MB/s",
-            p->rate > 0 ? "half of what was measured"
-                        : "nothing is measured yet");
-    QM_EACH_STRING (change, p->changes)
-        add(steps, "%s", change);
-    add_ties(steps, p->plan->ties);
+        qm__step_add(&steps, "create its resource, with timeouts for %s (%s)",
+                     p->rate > 0 ? speed : "100 MB/s",
+                     p->rate > 0 ? "half of what was measured"
+                                 : "nothing is measured yet");
+    qm__strv_extend(&steps, (const char *const *) p->changes);
+    add_ties(&steps, p->plan->ties);
     if (qm__protect_boots(p))
-        add(steps, "start the VM, which is off now");
+        qm__step_add(&steps, "start the VM, which is off now");
     else if (p->request->stopped && (p->defined & QM_DEFINED_ACTIVE))
-        add(steps, "leave the VM stopped, which runs now");
-    g_ptr_array_add(steps, NULL);
-    return (GStrv) g_ptr_array_free(steps, FALSE);
+        qm__step_add(&steps, "leave the VM stopped, which runs now");
+    return steps;
 }
 
 static void
