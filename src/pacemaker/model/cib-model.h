@@ -67,7 +67,7 @@ typedef struct qm_cib_expression {
 
 typedef struct qm_cib_rule {
     const struct qm_cib_rule *next;
-    const char *id, *score, *score_attribute;
+    const char *id, *score;
     const qm_cib_expression *expressions; /* of nested rules, too */
     bool simple; /* one expression is its only condition */
 } qm_cib_rule;
@@ -120,7 +120,7 @@ enum {
 typedef struct qm_cib_action {
     const struct qm_cib_action *next;
     const char *resource, *provider, *type; /* as it was configured then */
-    const char *id, *operation, *on_node, *migrate_target, *exit_reason, *magic;
+    const char *id, *operation, *migrate_target, *exit_reason, *magic;
     int status; /* QM_EXEC_* */
     int rc;     /* -1 here and below: not recorded */
     int64_t interval_ms, duration_ms;

@@ -133,7 +133,6 @@ read_rule(qm_cib *cib, xmlNode *n, qm_cib_rule *rule)
 {
     rule->id = TEXT(n, "id");
     rule->score = TEXT(n, "score");
-    rule->score_attribute = TEXT(n, "score-attribute");
     rule->simple =
         xmlChildElementCount(n) == 1 && qm__walk_child(n, "expression") != NULL;
     QM_EACH_ELEMENT (child, n, "expression") {
@@ -217,7 +216,6 @@ read_action(qm_cib *cib, const xmlNode *n, qm_cib_action *a)
     a->type = TEXT(n->parent, "type");
     a->id = TEXT(n, "id");
     a->operation = TEXT(n, "operation");
-    a->on_node = TEXT(n, "on_node");
     a->migrate_target = TEXT(n, "migrate_target");
     a->exit_reason = TEXT(n, "exit-reason");
     a->magic = TEXT(n, "transition-magic");
