@@ -36,10 +36,7 @@ clear_node(void *node)
 static GArray *
 new_list(void)
 {
-    GArray *nodes = g_array_new(FALSE, TRUE, sizeof(qm_keyed_node));
-
-    g_array_set_clear_func(nodes, clear_node);
-    return nodes;
+    return qm__items_new(sizeof(qm_keyed_node), clear_node);
 }
 
 static char *

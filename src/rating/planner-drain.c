@@ -88,9 +88,8 @@ static GArray *
 moves_of(const job *j, const qm_simulation *trial, const GPtrArray *movable,
          bool pin)
 {
-    GArray *moves = g_array_new(FALSE, TRUE, sizeof(qm_planned_move));
+    GArray *moves = qm__items_new(sizeof(qm_planned_move), clear_move);
 
-    g_array_set_clear_func(moves, clear_move);
     QM_EACH_IN (const char, vm, j->vms) {
         const qm_effect *e =
             qm__effects_last(qm__simulation_effects(trial), vm);

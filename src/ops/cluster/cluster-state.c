@@ -93,8 +93,7 @@ void
 qm__snapshot_add_capacity(qm_snapshot *s)
 {
     s->capacity = qm__capacity_read(s->cib, s->monitor);
-    s->failures = g_array_new(FALSE, FALSE, sizeof(qm_node_failure_plan));
-    g_array_set_clear_func(s->failures, clear_failure);
+    s->failures = qm__items_new(sizeof(qm_node_failure_plan), clear_failure);
     for (guint i = 0; i < s->capacity->nodes->len; i++) {
         qm_node_failure_plan f = {.node = s->capacity->nodes->pdata[i]};
 

@@ -83,9 +83,8 @@ GArray *
 qm__dependencies_read(const qm_cib *cib, const qm_cib_rsc *primitive)
 {
     reader s = {primitive->id, primitive->group,
-                g_array_new(FALSE, FALSE, sizeof(qm_dependency))};
+                qm__items_new(sizeof(qm_dependency), clear_dependency)};
 
-    g_array_set_clear_func(s.dependencies, clear_dependency);
     for (const qm_cib_rsc *r = primitive->earlier; r != NULL; r = r->earlier)
         depend(&s, QM_WITH, r->id, NULL, NULL);
     QM_EACH (c, cib->constraints)

@@ -123,9 +123,9 @@ GArray *
 qm__vm_statuses_read(const qm_op_context *ctx, const qm_snapshot *scene,
                      const GPtrArray *vms)
 {
-    GArray *statuses = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
+    GArray *statuses = qm__items_new(sizeof(qm_vm_status),
+                                     (GDestroyNotify) qm__vm_status_clear);
 
-    g_array_set_clear_func(statuses, (GDestroyNotify) qm__vm_status_clear);
     QM_EACH_IN (const qm_vm_report, vm, vms) {
         qm_vm_status status;
 

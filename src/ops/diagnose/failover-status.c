@@ -290,8 +290,7 @@ qm__failover_status_of(const qm_snapshot *s, const qm_status_rsc *n)
 
     status = g_new0(qm_failover_status, 1);
     status->owner = owner;
-    status->nodes = g_array_new(FALSE, FALSE, sizeof(qm_failover_node));
-    g_array_set_clear_func(status->nodes, clear_node);
+    status->nodes = qm__items_new(sizeof(qm_failover_node), clear_node);
     add_nodes(status, s, resource, next);
     cause = configured_cause(s, n);
     status->configured = cause != NULL;

@@ -224,10 +224,9 @@ add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
 GArray *
 qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
 {
-    GArray *problems = g_array_new(FALSE, FALSE, sizeof(qm_vm_problem));
+    GArray *problems = qm__items_new(sizeof(qm_vm_problem), clear_problem);
     const qm_failover_status *f = status->failover;
 
-    g_array_set_clear_func(problems, clear_problem);
     if (status->stall != NULL)
         add(problems, QM_PROBLEM_HEALTH, true, g_strdup(status->stall),
             g_strdup(status->health == QM_GUEST_IO_ERROR
@@ -254,9 +253,8 @@ qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
 GArray *
 qm__definition_problems(const qm_vm_report *vm)
 {
-    GArray *problems = g_array_new(FALSE, FALSE, sizeof(qm_vm_problem));
+    GArray *problems = qm__items_new(sizeof(qm_vm_problem), clear_problem);
 
-    g_array_set_clear_func(problems, clear_problem);
     add_definition(problems, vm);
     add_backup(problems, vm, g_get_real_time());
     return problems;

@@ -39,10 +39,7 @@ free_check(gpointer c)
 static GArray *
 new_checks(void)
 {
-    GArray *checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
-
-    g_array_set_clear_func(checks, free_check);
-    return checks;
+    return qm__items_new(sizeof(qm_plan_check), free_check);
 }
 
 static guint

@@ -415,10 +415,7 @@ clear_move(gpointer data)
 GArray *
 qm__batch_new(void)
 {
-    GArray *moves = g_array_new(FALSE, FALSE, sizeof(qm_move));
-
-    g_array_set_clear_func(moves, clear_move);
-    return moves;
+    return qm__items_new(sizeof(qm_move), clear_move);
 }
 
 void

@@ -229,9 +229,8 @@ node_in(const qm_snapshot *s, const char *resource)
 static GArray *
 list_vms(const run *r, GPtrArray *reports)
 {
-    GArray *vms = g_array_new(FALSE, FALSE, sizeof(qm_cluster_power_vm));
+    GArray *vms = qm__items_new(sizeof(qm_cluster_power_vm), clear_vm);
 
-    g_array_set_clear_func(vms, clear_vm);
     qm__vm_reports_read(r->ctx, reports);
     QM_EACH_IN (const qm_vm_report, report, reports) {
         const char *id = report->target->resource;

@@ -188,8 +188,7 @@ qm__op_hosts(const qm_op_context *ctx, const char *vm, qm_hosts_result *ret,
         !qm__move_survey_choose(l, error))
         return false;
     qm__move_survey_query_qemu(ctx, l);
-    ret->nodes = g_array_new(FALSE, FALSE, sizeof(qm_node_rating));
-    g_array_set_clear_func(ret->nodes, clear_node);
+    ret->nodes = qm__items_new(sizeof(qm_node_rating), clear_node);
     QM_EACH_STRING (node, qm__told_nodes(l->told)) {
         qm_node_rating h;
 

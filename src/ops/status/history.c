@@ -63,10 +63,9 @@ read_history(gpointer data, gpointer ctx)
 {
     qm_vm_history *p = data;
     g_autoptr(GArray) items =
-        g_array_new(FALSE, FALSE, sizeof(qm_history_item));
+        qm__items_new(sizeof(qm_history_item), clear_item);
     g_auto(qm_vault_contents) c = {0};
 
-    g_array_set_clear_func(items, clear_item);
     if (!qm__op_vault_contents(ctx, p->target, QM_CONTENTS_HISTORY, &c,
                                &p->error))
         return;

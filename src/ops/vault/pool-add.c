@@ -384,12 +384,11 @@ qm__op_pool_add(const qm_op_context *ctx, const qm_pool_add_request *request,
                 qm_pool_add_result *ret, GError **error)
 {
     g_autoptr(qm_op_entry) entry = qm__op_register("pool add", request->name);
-    g_autoptr(GArray) witnesses = g_array_new(FALSE, FALSE, sizeof(witness));
+    g_autoptr(GArray) witnesses = qm__items_new(sizeof(witness), clear_witness);
     trial t = {
         .ctx = ctx, .request = request, .result = ret, .witnesses = witnesses};
     bool ok;
 
-    g_array_set_clear_func(witnesses, clear_witness);
     ret->checked = g_ptr_array_new_with_free_func(g_free);
     ret->skipped = g_ptr_array_new_with_free_func(g_free);
     if (!parse_request(request, &ret->address, error))

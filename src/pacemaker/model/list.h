@@ -35,6 +35,16 @@ qm__ids_contain(const GPtrArray *ids, const char *id)
                               (GPtrArray *) ids, id, g_str_equal, NULL);
 }
 
+/* An array of items of @size bytes, which it passes to @clear at their end. */
+static inline GArray *
+qm__items_new(guint size, GDestroyNotify clear)
+{
+    GArray *items = g_array_new(FALSE, TRUE, size);
+
+    g_array_set_clear_func(items, clear);
+    return items;
+}
+
 typedef struct qm_arena qm_arena;
 
 #endif

@@ -402,7 +402,7 @@ static void
 explain(GPtrArray *effects, const qm_effect *e, const qm_related *related,
         size_t *bytes)
 {
-    g_autoptr(GArray) suspects = g_array_new(FALSE, FALSE, sizeof(suspect));
+    g_autoptr(GArray) suspects = qm__items_new(sizeof(suspect), clear_suspect);
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) draft = NULL;
     search s = {.effect = e, .suspects = suspects, .bytes = bytes};
@@ -411,7 +411,6 @@ explain(GPtrArray *effects, const qm_effect *e, const qm_related *related,
         return;
     s.cib = cib;
     s.draft = draft = qm__draft_new(cib);
-    g_array_set_clear_func(suspects, clear_suspect);
     find_suspects(&s, related);
     bisect(effects, &s);
 }
