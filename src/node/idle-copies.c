@@ -131,7 +131,7 @@ sweep(GArray *orphans)
             "configuration//nvpair[@name='target-role' and @value!='Started']",
             qm__op_deadline(&ctx)))
         return;
-    if (!qm__cib_load(qm__op_deadline(&ctx), &cib, NULL) || !cib->quorum)
+    if (!qm__op_cib(&ctx, &cib, NULL) || !cib->quorum)
         return;
     QM_EACH (r, cib->primitives)
         any |= r->vm && qm__cib_is_stopped(cib, r);
