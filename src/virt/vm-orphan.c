@@ -17,6 +17,7 @@
  * Hung ones, of a VM that is to be destroyed: (1) and the UUID.
  */
 #include "config.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -26,6 +27,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "base/each.h"
+#include "base/fail.h"
 #include "base/fd.h"
 #include "base/proc.h"
 #include "base/uuid-text.h"
@@ -48,6 +50,9 @@ qm__boottime(void)
     return t.tv_sec * QM_S + t.tv_nsec / 1000;
 }
 
+/* Why this thread's search of /proc has missed a process that may exist. */
+static thread_local int missed;
+
 /* Reads /proc/@pid/@name, NUL-terminated. */
 static char *
 read_proc(const char *pid, const char *name, size_t *ret_length)
@@ -57,6 +62,8 @@ read_proc(const char *pid, const char *name, size_t *ret_length)
     g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd >= 0 ? qm__fd_read(fd, text, CMDLINE_MAX) : -1;
 
+    if (n < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+        missed = errno;
     if (n <= 0)
         return NULL;
     text[n] = '\0';
@@ -145,34 +152,39 @@ is_near(const char *pid)
     return mine != NULL && g_strcmp0(theirs, mine) == 0;
 }
 
-/* The processes of this host; NULL: @error. */
+/* The processes of this host; NULL: see search_was_complete(). */
 static GDir *
-open_proc(const char *whose, GError **error)
+begin_search(void)
 {
-    g_autoptr(GError) why = NULL;
-    GDir *dir = g_dir_open("/proc", 0, &why);
+    GDir *dir = g_dir_open("/proc", 0, NULL);
 
-    if (dir == NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "domain %s: looking for its process: %s", whose,
-                    why->message);
+    missed = dir != NULL ? 0 : errno != 0 ? errno : EIO;
     return dir;
+}
+
+static bool
+search_was_complete(const char *whose, GError **error)
+{
+    return missed == 0 ||
+           qm__fail(error, QM_ERROR_IO,
+                    "domain %s: looking for its process in /proc: %s", whose,
+                    g_strerror(missed));
 }
 
 bool
 qm__vm_processes(GArray **ret_uuids, GError **error)
 {
-    g_autoptr(GDir) dir = open_proc("?", error);
     g_autoptr(GArray) uuids = g_array_new(FALSE, FALSE, QM_UUID_LEN);
+    g_autoptr(GDir) dir = begin_search();
     uint8_t uuid[QM_UUID_LEN];
     const char *name;
 
-    if (dir == NULL)
-        return false;
-    while ((name = g_dir_read_name(dir)) != NULL)
+    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
         if (g_ascii_isdigit(name[0]) && read_uuid(name, uuid) &&
             !qm__is_scratch(uuid) && is_near(name))
             g_array_append_vals(uuids, uuid, 1);
+    if (!search_was_complete("?", error))
+        return false;
     *ret_uuids = g_steal_pointer(&uuids);
     return true;
 }
@@ -180,17 +192,16 @@ qm__vm_processes(GArray **ret_uuids, GError **error)
 bool
 qm__vm_process(const char *uuid_text, pid_t *ret_pid, GError **error)
 {
-    g_autoptr(GDir) dir = open_proc(uuid_text, error);
+    g_autoptr(GDir) dir = begin_search();
     const char *name;
 
-    if (dir == NULL)
-        return false;
     *ret_pid = 0;
-    while (*ret_pid == 0 && (name = g_dir_read_name(dir)) != NULL)
+    while (dir != NULL && *ret_pid == 0 &&
+           (name = g_dir_read_name(dir)) != NULL)
         if (g_ascii_isdigit(name[0]) && is_qemu(name, uuid_text, false) &&
             is_near(name))
             *ret_pid = (pid_t) atoi(name);
-    return true;
+    return *ret_pid != 0 || search_was_complete(uuid_text, error);
 }
 
 bool

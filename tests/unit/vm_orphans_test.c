@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -147,6 +148,38 @@ test_forgotten(void **state)
     assert_int_equal(now, QM_VM_NONE);
 }
 
+/* With one free descriptor, /proc can be listed, but nothing in it read. */
+static void
+test_few_descriptors(void **state)
+{
+    pid_t qemu = start(OURS, "-daemonize");
+    g_autoptr(GArray) all = NULL;
+    struct rlimit before, few;
+    int next = dup(STDIN_FILENO);
+    bool runs = true;
+    uuid_t uuid;
+
+    assert_int_equal(uuid_parse(OURS, uuid), 0);
+    assert_int_equal(close(next), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+    for (int spare = 0; spare <= 1; spare++) {
+        bool one, any;
+
+        few = (struct rlimit){(rlim_t) (next + spare), before.rlim_max};
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
+        one = qm__vm_has_process(uuid, &runs, NULL);
+        any = qm__vm_processes(&all, NULL);
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+        assert_false(one);
+        assert_false(any);
+    }
+    CHECK_OK(qm__vm_has_process(uuid, &runs, &err));
+    assert_true(runs);
+    end(qemu);
+    CHECK_OK(qm__vm_has_process(uuid, &runs, &err));
+    assert_false(runs);
+}
+
 /* A thread that hangs in the kernel outlives the process's first one: what it
  * has begun to write may still land. */
 static void
@@ -217,6 +250,7 @@ main(int argc, char **argv)
         cmocka_unit_test(test_older),
         cmocka_unit_test(test_last_resort),
         cmocka_unit_test(test_forgotten),
+        cmocka_unit_test(test_few_descriptors),
         cmocka_unit_test(test_half_dead),
         cmocka_unit_test_setup_teardown(test_exiting, fixture_set_up_empty,
                                         fixture_tear_down),
