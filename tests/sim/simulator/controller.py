@@ -50,11 +50,16 @@ class Controller:
         self.set_membership(node, in_ccm="false", crmd="offline", join="down")
 
     def fence(self, node):
+        """Only a node that lives through it learns the result."""
+        boots = {other: other.init for other in self.world.nodes.values()
+                 if other.up and other is not node}
         self.world.excuses.fencing(node)
         self.world.power_off(node)
         self.fencing.add(node)
         yield FENCE_TIME
         self.fencing.remove(node)
+        if boots and all(n.init is not init for n, init in boots.items()):
+            return False
         if node.name in self.fenced_at:
             self.earlier_fencings.append(
                 (node.name, self.fenced_at[node.name]))
@@ -62,6 +67,7 @@ class Controller:
         self.cib.remove(self.cib.state(node))
         self.set_membership(node, expected="down")
         self.world.event(f"{node.name} is fenced")
+        return True
 
     def shut_down(self, node):
         """The controller waits for the actions in progress, such as probes."""
@@ -131,8 +137,8 @@ class Controller:
         executor = self.executors[element.get("on_node")]
         operation = element.get("operation")
         if operation == "stonith":
-            yield from self.fence(executor.node)
-        elif operation == "do_shutdown":
+            return (yield from self.fence(executor.node))
+        if operation == "do_shutdown":
             yield from self.shut_down(executor.node)
         elif operation == "clear_failcount":
             executor.clear_failures(element.find("primitive").get("id"))
