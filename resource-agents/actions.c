@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "agent.h"
 #include "base/log.h"
+#include "engine/state/stop-request.h"
 #include "engine/outage/share-outage.h"
 #include "engine/action/in-place.h"
 #include "pacemaker/failover.h"
@@ -272,6 +273,8 @@ qm__do_stop(qm_agent *a)
     ocf_code code = OCF_SUCCESS;
 
     begin_engine(a);
+    if (g_getenv(QM_SCHEDULED) != NULL)
+        qm__stop_action_refresh(a->engine);
     if (qm__stop_spares_guest(a->resource, a->timeout_ms))
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
     else if (!qm__engine_stop(a->engine, &error))

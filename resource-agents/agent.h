@@ -11,6 +11,10 @@
 #include "engine/engine.h"
 #include "engine/local.h"
 
+/* An action that is run by hand lacks this variable, and keeps its own
+ * parameters. */
+#define QM_SCHEDULED QM_RESKEY "CRM_meta_on_node"
+
 /* OCF 1.1, "Return codes". */
 typedef enum {
     OCF_SUCCESS = 0,

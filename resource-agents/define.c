@@ -331,8 +331,7 @@ may_lack_daemon(const definer *d)
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_rsc *r;
 
-    return g_environ_getenv((char **) d->environment,
-                            QM_RESKEY "CRM_meta_on_node") != NULL &&
+    return g_environ_getenv((char **) d->environment, QM_SCHEDULED) != NULL &&
            !qm__daemon_runs() && !qm__reporter_runs() &&
            (r = read_resource(d, &cib)) != NULL &&
            !qm__vm_is_left_alone(cib, r);

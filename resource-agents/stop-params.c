@@ -13,9 +13,6 @@
 #include "base/log.h"
 #include "base/runtime.h"
 
-/* An action that is run by hand has none, and keeps its own parameters. */
-#define SCHEDULED QM_RESKEY "CRM_meta_on_node"
-
 static bool
 is_parameter(const char *variable)
 {
@@ -29,7 +26,7 @@ path_for(const qm_agent *a, char *const *environment)
 {
     g_autofree char *name = g_uri_escape_string(a->resource, NULL, FALSE);
 
-    if (g_environ_getenv((char **) environment, SCHEDULED) == NULL)
+    if (g_environ_getenv((char **) environment, QM_SCHEDULED) == NULL)
         return NULL;
     return g_build_filename(qm__run_dir(), "stop-params", name, NULL);
 }

@@ -11,6 +11,7 @@
 #include <quickmig/error.h>
 #include "codec.h"
 
+/* From the least harmful to the most. */
 typedef enum { QM_STOP_SAVE, QM_STOP_SHUTDOWN, QM_STOP_POWEROFF } qm_stop;
 typedef enum { QM_FAILURE_BOOT, QM_FAILURE_BLOCK } qm_failure;
 typedef enum {

@@ -94,6 +94,28 @@ qm__stop_request_apply(qm_engine *e)
     return true;
 }
 
+/* A VM that is to stay stopped keeps it: a command's override may have expired
+ * while Pacemaker was busy. */
+void
+qm__stop_action_refresh(qm_engine *e)
+{
+    int64_t deadline = qm__engine_call(e, qm__deadline_in(QUERY_TIME));
+    g_autoptr(qm_config) now = NULL;
+    g_autoptr(qm_cib) own = NULL;
+    const qm_cib_rsc *r;
+
+    if (e->params.stop_action == QM_STOP_SAVE ||
+        !qm__cib_load_resource(e->resource, deadline, &own, NULL) ||
+        (r = qm__cib_primitive(own, e->resource)) == NULL ||
+        qm__cib_is_stopped(own, r) ||
+        !qm__cluster_config(e->resource, deadline, &now, NULL) ||
+        qm__config_params(now)->stop_action >= e->params.stop_action)
+        return;
+    qm__engine_report(e, "stop", "stop_action=%s has been withdrawn",
+                      names[e->params.stop_action]);
+    e->params.stop_action = qm__config_params(now)->stop_action;
+}
+
 /* --- the cause ------------------------------------------------------------ */
 
 char *

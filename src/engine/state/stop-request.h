@@ -26,6 +26,9 @@ qm__stop_request_find(const qm_cib *cib, const char *resource,
 /* Reads the CIB.  true: there is a request for e->record's generation, and
  * e->params.stop_action is set to it. */
 bool qm__stop_request_apply(qm_engine *e);
+/* A stop gets the parameters of the last reload.  If the CIB has a less harmful
+ * stop_action by now, sets e->params.stop_action to that. */
+void qm__stop_action_refresh(qm_engine *e);
 
 /* The value for quickmig stop.  @generation 0: unknown.  The caller frees. */
 char *qm__stop_request_keep(uint64_t generation, int64_t now_s);
