@@ -41,6 +41,7 @@ stops_bystander(const qm_pass *p, const qm_simulation *s)
         const qm_vm_view *vm = g_hash_table_lookup(p->by_id, r->id);
 
         if (r->active && !r->cloned && !r->fence &&
+            (qm__status_is_wanted(r) || !r->managed) &&
             (vm == NULL || !qm__is_lost_here(vm, p->node.now)) &&
             qm__simulation_node(s, r->id) == NULL)
             return true;
