@@ -17,8 +17,9 @@
 #include "pacemaker/rest.h"
 #include "rating/uplinks.h"
 
-#define PERIOD (15 * QM_S)
-#define CALL_S 10
+#define PERIOD       (15 * QM_S)
+#define NOTES_PERIOD (60 * QM_S) /* at most; else with each read of the CIB */
+#define CALL_S       10
 /* How long a state must last: */
 #define NO_QUORUM   (10 * QM_S)
 #define DOWN        (10 * QM_S)
@@ -87,9 +88,9 @@ left_at(qm_inspection *in, const qm_status_node *n)
  * sent at once. */
 static bool
 record_outage(qm_inspection *in, const qm_cib *cib, const char *node,
-              int64_t left, int64_t before_us)
+              int64_t left, int64_t delay)
 {
-    int64_t fenced = qm__node_record_fencing(in, cib, node, before_us);
+    int64_t fenced = qm__node_record_fencing(in, cib, node, delay);
 
     if (fenced != 0)
         record_failure(in, node, MIN(left != 0 ? left : fenced, fenced - 1));
@@ -99,7 +100,7 @@ record_outage(qm_inspection *in, const qm_cib *cib, const char *node,
 static bool
 record_fencing(const round_state *r, const qm_status_node *n, int64_t left)
 {
-    return record_outage(r->in, r->snapshot.cib, n->name, left, INT64_MAX);
+    return record_outage(r->in, r->snapshot.cib, n->name, left, 0);
 }
 
 static void
@@ -325,17 +326,11 @@ qm__inspect_cluster(void *inspection)
     qm__inspection_end(r.in);
 }
 
-/* Fencings since this reporter's start are left to the first one. */
 void
-qm__inspect_notes(void *inspection)
+qm__inspect_notes(qm_inspection *in, const qm_cib *cib, int64_t delay)
 {
-    qm_inspection *in = inspection;
-    g_autoptr(qm_cib) cib = NULL;
-
-    if (!qm__cib_load(qm__op_deadline(&context), &cib, NULL))
-        return;
-    qm__inspection_begin(in, 0);
+    qm__inspection_begin(in, NOTES_PERIOD);
     QM_EACH (n, cib->nodes)
-        (void) record_outage(in, cib, n->name, 0, in->began_us);
+        (void) record_outage(in, cib, n->name, 0, delay);
     qm__inspection_end(in);
 }

@@ -67,7 +67,10 @@ void qm__inspect_membership(qm_inspection *in, const qm_status *status);
 /* The errands; each gets its qm_inspection. */
 void qm__inspect_cluster(void *inspection);
 void qm__inspect_links(void *inspection);
-void qm__inspect_notes(void *inspection);
 void qm__inspect_storage(void *inspection);
+
+/* Records the fencings that the log has lacked for @delay.  It waits for
+ * nothing, and is due early only if one is pending. */
+void qm__inspect_notes(qm_inspection *in, const qm_cib *cib, int64_t delay);
 
 #endif

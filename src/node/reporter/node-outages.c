@@ -83,7 +83,7 @@ record_change(qm_inspection *in, int64_t time_us, qm_ev_type type,
 
 int64_t
 qm__node_record_fencing(qm_inspection *in, const qm_cib *cib, const char *node,
-                        int64_t before_us)
+                        int64_t delay)
 {
     const char *boot = qm__cib_transient(cib, node, QM_ATTRIBUTE_BOOT);
     const qm_node_notes n = qm__notes_load(node);
@@ -91,8 +91,11 @@ qm__node_record_fencing(qm_inspection *in, const qm_cib *cib, const char *node,
                           : is_news(in, node, &n.before, false, boot)
                               ? &n.before
                               : NULL;
+    int64_t since;
 
-    if (v == NULL || v->time_us >= before_us)
+    if (v == NULL ||
+        (delay > 0 &&
+         !qm__problem_has_lasted(in, delay, QM_EV_NODE_FENCED, node, &since)))
         return 0;
     record_change(in, v->time_us, QM_EV_NODE_FENCED, node, v->boot);
     return v->time_us;

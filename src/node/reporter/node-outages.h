@@ -10,10 +10,10 @@
 
 #define QM_LEFT_LATELY (20 * QM_S)
 
-/* Records a fencing that this node has judged, and that the log lacks.  Returns
- * its time; 0: there is none before @before_us. */
+/* Records a fencing that this node has judged, and that the log has lacked for
+ * @delay.  Returns its time; 0: there is none. */
 int64_t qm__node_record_fencing(qm_inspection *in, const qm_cib *cib,
-                                const char *node, int64_t before_us);
+                                const char *node, int64_t delay);
 /* For a node that is online.  Does nothing unless its failure is open. */
 void
 qm__node_record_return(qm_inspection *in, const qm_cib *cib, const char *node);

@@ -46,7 +46,7 @@
 #define FIRST_STORAGE (60 * QM_S)
 #define FIRST_VAULTS  (300 * QM_S)
 #define WITNESS_EVERY (10 * QM_S)
-#define NOTES_STEP    (30 * QM_S) /* from one reporter's turn to the next */
+#define NOTES_STEP    (20 * QM_S) /* from one reporter's turn to the next */
 
 typedef struct {
     qm_node self;
@@ -143,6 +143,14 @@ pacemaker_has_ended(uint32_t self)
     return true;
 }
 
+/* The first reporter misses a fencing if it was that of its own node.  So each
+ * further one records, in turn, those that it has judged and the log lacks. */
+static bool
+inspects_notes(const reporter *r)
+{
+    return r->outbox.rank > 0 && r->has_key && qm__passed(r->settled_at);
+}
+
 /* False: it has to end. */
 static bool
 read_cib(reporter *r)
@@ -150,6 +158,7 @@ read_cib(reporter *r)
     bool soon = r->read_failed || (!r->has_key && r->daemon) ||
                 qm__mesh_lacks_key(r->replica.mesh) ||
                 !qm__passed(r->settled_at) || r->defining ||
+                (inspects_notes(r) && qm__passed(r->notes.due)) ||
                 is_reconfigured(r, false);
     g_autoptr(qm_cib) cib = NULL;
     bool had_key = r->has_key;
@@ -166,6 +175,8 @@ read_cib(reporter *r)
         return !pacemaker_has_ended(r->self.id);
     r->defining = qm__defines_start(cib);
     qm__notes_refresh(cib, qm__deadline_in(CALL));
+    if (inspects_notes(r))
+        qm__inspect_notes(&r->notes, cib, r->outbox.rank * NOTES_STEP);
     if (has_vms(cib)) /* a failure is retried */
         (void) qm__watchdog_publish(cib, r->self.name, qm__deadline_in(CALL),
                                     NULL);
@@ -241,18 +252,6 @@ start_inspections(reporter *r)
         qm__errand_start(&r->storage.errand, qm__inspect_storage, &r->storage);
 }
 
-/* The first reporter may be the node that was fenced before all nodes stopped.
- * So each further one checks its own notes once, in turn. */
-static void
-inspect_notes(reporter *r)
-{
-    if (r->notes.began_us != 0 ||
-        !qm__passed(r->settled_at + r->outbox.rank * NOTES_STEP))
-        return;
-    r->notes.began_us = r->cluster.began_us;
-    qm__errand_start(&r->notes.errand, qm__inspect_notes, &r->notes);
-}
-
 static void
 inspect_links(reporter *r)
 {
@@ -316,8 +315,6 @@ serve(reporter *r)
         if (r->has_key && qm__passed(r->settled_at)) {
             if (r->outbox.rank == 0)
                 start_inspections(r);
-            else
-                inspect_notes(r);
             inspect_links(r);
             qm__outbox_poll(&r->outbox, r->replica.log, r->changed);
             r->changed = false;
@@ -347,6 +344,7 @@ prepare(reporter *r, GError **error)
                                                   g_free, g_free)},
         .storage = {.due = qm__deadline_in(FIRST_STORAGE),
                     .deep_due = qm__deadline_in(FIRST_VAULTS)},
+        .notes = {.began_us = g_get_real_time()},
         .links = {.self = r->self.name},
         .cib_read_at = -CIB_EVERY,
         .witness_at = qm__deadline_in(WITNESS_EVERY),
