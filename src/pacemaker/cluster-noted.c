@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include "base/boot.h"
 #include "base/each.h"
 #include "base/fail.h"
 #include "base/fd.h"
@@ -273,6 +274,17 @@ was_no_wait(const qm_watch *w)
 }
 
 static bool
+is_own_boot(const char *published)
+{
+    uint8_t boot[QM_UUID_LEN], own[QM_UUID_LEN];
+    int64_t time_us;
+
+    return published != NULL &&
+           qm__boot_value_parse(published, boot, &time_us) &&
+           qm__boot_identity(own, NULL) && memcmp(boot, own, sizeof own) == 0;
+}
+
+static bool
 update_node(const cluster_view *c, const char *node, GError **error)
 {
     qm_node_notes n = qm__notes_load(node);
@@ -283,6 +295,7 @@ update_node(const cluster_view *c, const char *node, GError **error)
 
     if (s.boot != NULL && *s.boot == '\0')
         s.boot = NULL;
+    s.own = is_own_boot(s.boot);
     if (c->watch->fenced != NULL &&
         g_ascii_strcasecmp(c->watch->fenced, node) == 0) {
         n.now.notified = true;

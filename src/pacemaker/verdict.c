@@ -96,12 +96,25 @@ begin_boot(qm_node_notes *n, const char *boot)
 
 /* --- a node that is not fenced ------------------------------------------- */
 
+/* No other node may have lived to record it.  The date only rules out an older
+ * entry, which this node's fencer had not received when it was last counted. */
+static bool
+finds_own_fencing(const qm_verdict *v, const qm_sighting *s)
+{
+    const char *published_us = strchr(v->boot, '@');
+
+    return s->own && !is_judged(v) && v->counted && published_us != NULL &&
+           s->history.done > v->known.done &&
+           s->history.last_us > g_ascii_strtoll(published_us + 1, NULL, 10);
+}
+
 static void
 see_member(qm_node_notes *n, const qm_sighting *s)
 {
     qm_verdict *v = &n->now;
     bool rebooted = s->boot != NULL && !qm__same_boot(s->boot, v->boot);
 
+    v->notified |= rebooted && finds_own_fencing(v, s);
     /* It is back before its fencing was judged.  That is still an event. */
     if ((was_seen_leaving(v) && v->counted &&
          s->history.done > v->known.done) ||

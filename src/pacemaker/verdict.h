@@ -59,6 +59,7 @@ typedef struct {
 typedef struct {
     qm_standing standing;
     const char *boot; /* that a member has published; may be NULL */
+    bool own;         /* that is this node's boot */
     qm_fencings history;
     bool old_history; /* its last entry is older than the boot in question */
     qm_watchdog watchdog;

@@ -200,6 +200,40 @@ what_only_a_reporter_sees(void **state)
     check("reporter remove confirm", 0);
 }
 
+/* That is an event, and never a proof. */
+static void
+a_node_finds_its_own_fencing(void **state)
+{
+    static const struct {
+        bool own;
+        unsigned done;
+        int64_t last_us;
+        qm_fate fate;
+    } rows[] = {
+        {true, 1, 9, QM_FATE_UNPROVEN},
+        {true, 0, 0, QM_FATE_UNKNOWN},  /* a clean reboot */
+        {true, 1, 4, QM_FATE_UNKNOWN},  /* an old entry has arrived late */
+        {false, 1, 9, QM_FATE_UNKNOWN}, /* the boot may not be the fenced one */
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        qm_sighting s = {.standing = QM_STANDING_MEMBER,
+                         .boot = "11111111111111111111111111111111@5",
+                         .own = rows[i].own,
+                         .watching = true};
+        qm_node_notes n = {0};
+
+        qm__verdict_advance(&n, NULL, &s);
+        s.boot = "22222222222222222222222222222222@10";
+        s.history.done = rows[i].done;
+        s.history.last_us = rows[i].last_us;
+        qm__verdict_advance(&n, NULL, &s);
+        assert_int_equal(n.before.fate, rows[i].fate);
+        assert_int_equal(n.before.witnessed, rows[i].fate != QM_FATE_UNKNOWN);
+        assert_int_equal(n.now.fate, QM_FATE_UP);
+    }
+}
+
 static void
 the_status_shows_a_fencing(void **state)
 {
@@ -275,6 +309,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(with_and_without_a_reporter),
         cmocka_unit_test(what_only_a_reporter_sees),
+        cmocka_unit_test(a_node_finds_its_own_fencing),
         cmocka_unit_test(the_status_shows_a_fencing),
         cmocka_unit_test(the_other_proofs),
     };
