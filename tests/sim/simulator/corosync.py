@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 """Membership, quorum and process groups."""
+import collections
 import errno
 import itertools
+import select
 import types
 
-from .kernel import CallError
+from .kernel import CallError, is_ready
 
 
 class Corosync:
@@ -29,7 +31,18 @@ class Corosync:
 
     def broadcast(self, sender, *message):
         for client in self.in_group(sender.group):
-            client.call.send(sender.call.node.id, sender.pid, *message)
+            client.queue.append((sender.call.node.id, sender.pid, *message))
+            if len(client.queue) == 1:
+                self.world.kernel.start(self.deliver(client))
+
+    def deliver(self, client):
+        """Corosync keeps the messages for a client that is busy."""
+        while client.queue:
+            try:
+                client.call.send(*client.queue[0])
+                client.queue.popleft()
+            except BlockingIOError:
+                yield lambda: is_ready(client.call.connection, select.POLLOUT)
 
     def on_cmap(self, call):
         pairs = ["runtime.votequorum.this_node_id", call.node.id]
@@ -49,7 +62,8 @@ class Corosync:
             yield call.abandoned
             self.broadcast(self.clients.pop(number))
         number = str(next(self.numbers))
-        self.clients[number] = types.SimpleNamespace(call=call, group=None)
+        self.clients[number] = types.SimpleNamespace(
+            call=call, group=None, queue=collections.deque())
         self.world.kernel.start(leave())
         return [number, call.node.id]
 
