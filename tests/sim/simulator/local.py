@@ -151,9 +151,13 @@ class LocalFaults:
         while True:
             yield NODE_MONITOR
             executor = self.world.controller.executors.get(node.name)
-            if not node.up or "node" in executor.busy or not (
-                    monitor := executor.monitors.get("node")):
+            if not node.up:
                 return
+            if "node" in executor.busy or not (
+                    monitor := executor.monitors.get("node")):
+                if any(role == "daemon" for _, role in helpers(node)):
+                    return
+                continue                # its monitor may not have begun yet
             code, reason = yield from executor.call_agent(monitor)
             if (code != last and node.up and
                     executor.monitors.get("node") is monitor):
