@@ -34,6 +34,14 @@ has_witness(const qm_pass *p, const qm_vm_view *vm)
     return false;
 }
 
+/* A VM whose start waits here has no guest to lose. */
+static bool
+is_only_starting(const qm_pass *p, const qm_status_rsc *r, const qm_vm_view *vm)
+{
+    return vm != NULL && !vm->here && qm__same(r->doing, "Starting") &&
+           qm__status_runs_on(r, p->self.name);
+}
+
 static bool
 stops_bystander(const qm_pass *p, const qm_simulation *s)
 {
@@ -42,6 +50,7 @@ stops_bystander(const qm_pass *p, const qm_simulation *s)
 
         if (r->active && !r->cloned && !r->fence &&
             (qm__status_is_wanted(r) || !r->managed) &&
+            !is_only_starting(p, r, vm) &&
             (vm == NULL || !qm__is_lost_here(vm, p->node.now)) &&
             qm__simulation_node(s, r->id) == NULL)
             return true;
