@@ -21,8 +21,6 @@
 
 typedef struct {
     const qm_stopping *stop;
-    qm_engine *e;
-    const uint8_t *uuid;
     bool yield, agent_asked;
     unsigned rounds;
     int64_t next_query; /* the engine's, when it was last read */
@@ -34,16 +32,17 @@ typedef struct {
 static void
 ask_agent_once(waiting *w, int64_t limit)
 {
+    qm_engine *e = w->stop->e;
     const qm_state_row *row;
     g_autofree char *reply = NULL;
     g_autoptr(qm_vm) vm = NULL;
 
     if (w->agent_asked ||
-        (qm__vm_get_row(w->e->vm, qm__engine_call(w->e, limit), &row, NULL) &&
+        (qm__vm_get_row(e->vm, qm__engine_call(e, limit), &row, NULL) &&
          row->stop != QM_ON_STOP_NORMAL))
         return;
     limit = MIN(limit, qm__deadline_in(AGENT_TIME));
-    if (qm__vm_open(w->e->params.hypervisor, w->uuid, limit, &vm, NULL))
+    if (qm__vm_open(e->params.hypervisor, w->stop->vm.uuid, limit, &vm, NULL))
         (void) qm__vm_agent(vm, QM_AGENT_SHUTDOWN, limit, &reply, NULL);
     w->agent_asked = true;
 }
@@ -54,7 +53,7 @@ static bool
 keep_waiting(void *opaque, GError **error)
 {
     waiting *w = opaque;
-    qm_engine *e = w->e;
+    qm_engine *e = w->stop->e;
     g_autoptr(GError) why = NULL;
     bool due;
 
@@ -78,17 +77,18 @@ keep_waiting(void *opaque, GError **error)
 static bool
 ask(waiting *w, bool held, int64_t limit, GError **error)
 {
-    qm_engine *e = w->e;
+    qm_engine *e = w->stop->e;
     qm_vm_state state = QM_VM_NONE;
 
-    if (!qm__disk_move_may_resume(w->uuid, error))
+    if (!qm__disk_move_may_resume(w->stop->vm.uuid, error))
         return false;
     for (bool connected = held;; connected = false) {
         g_autoptr(GError) why = NULL;
 
-        if ((connected || qm__engine_reconnect(e, w->uuid, &why)) &&
+        if ((connected || qm__engine_reconnect(e, w->stop->vm.uuid, &why)) &&
             (held || qm__engine_state(e, &state, &why))) {
-            if (state != QM_VM_NONE && !qm__guest_is_live(w->uuid, state))
+            if (state != QM_VM_NONE &&
+                !qm__guest_is_live(w->stop->vm.uuid, state))
                 return qm__fail(error, QM_ERROR_REFUSED, "it cannot run");
             ask_agent_once(w, limit);
             if (qm__vm_shutdown_while(e->vm, limit, keep_waiting, w, &why))
@@ -145,7 +145,7 @@ qm__stop_shut_down(qm_stopping *s, GError **error)
     bool by_default = first && !failed &&
                       e->params.stop_action == QM_STOP_SAVE &&
                       qm__stop_prefers_shutdown(e);
-    waiting w = {.stop = s, .e = e, .uuid = s->vm.uuid, .yield = first};
+    waiting w = {.stop = s, .yield = first};
     int64_t end = e->t.end;
 
     qm__engine_report(e, "stop", "%s",

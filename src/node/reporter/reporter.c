@@ -3,7 +3,7 @@
 /*
  * Pacemaker stops quickmigd in standby and without quorum, when there is most
  * to report.  So the reporter outlives it, and ends with Pacemaker instead.  It
- * changes nothing in the cluster but what pacemaker/sbd.c publishes.
+ * changes nothing in the CIB but what pacemaker/sbd.c publishes.
  *
  * Invariant: no local failure ends it.  Without quickmigd, nothing would start
  * it again.
@@ -22,12 +22,14 @@
 #include "base/key-file.h"
 #include "base/log.h"
 #include "base/runtime.h"
+#include "base/spawn.h"
 #include "hints/seal.h"
 #include "inspection.h"
 #include "ops/registry.h"
 #include "outbox.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/cluster-noted.h"
+#include "pacemaker/edit/stop-hold.h"
 #include "pacemaker/fence-watch.h"
 #include "replica.h"
 #include "node/reconcile/reconcile.h"
@@ -46,7 +48,8 @@
 #define FIRST_STORAGE (60 * QM_S)
 #define FIRST_VAULTS  (300 * QM_S)
 #define WITNESS_EVERY (10 * QM_S)
-#define NOTES_STEP    (20 * QM_S) /* from one reporter's turn to the next */
+#define SILENCE       (300 * QM_S) /* of Corosync, before it has connected */
+#define NOTES_STEP    (20 * QM_S)  /* from one reporter's turn to the next */
 
 typedef struct {
     qm_node self;
@@ -56,6 +59,7 @@ typedef struct {
     qm_inspection cluster, storage, notes, links;
     GHashTable *left; /* for the next inspection */
     int64_t cib_read_at, settled_at, witness_at;
+    int64_t answered_at; /* Corosync's last answer to a query */
     int64_t cib_written; /* the time of CIB_FILE */
     bool read_failed;    /* of the CIB, the last time */
     bool has_key; /* in the CIB; without it, no other reporter hears this one */
@@ -129,18 +133,39 @@ is_reconfigured(reporter *r, bool seen)
     return written != r->cib_written;
 }
 
-/* A failed read of the CIB does not show that: it may have a local cause. */
+/* A failed read of the CIB does not show that: it may have a local cause.  So
+ * may Corosync's silence, unless it lasts. */
 static bool
-pacemaker_has_ended(uint32_t self)
+pacemaker_has_ended(reporter *r)
 {
     g_autoptr(GArray) nodes = NULL;
 
     if (!qm__cluster_attribute_managers(qm__deadline_in(CALL), &nodes, NULL))
-        return false;
+        return r->replica.mesh == NULL && qm__passed(r->answered_at + SILENCE);
+    r->answered_at = qm__now();
     QM_EACH_ITEM (const uint32_t, id, nodes)
-        if (*id == self)
+        if (*id == r->self.id)
             return false;
     return true;
+}
+
+/* A postponed stop waits for quickmigd.  Until it has ended, Pacemaker neither
+ * restarts the daemon nor begins the monitor that would. */
+static void
+revive_daemon(const reporter *r, const qm_cib *cib)
+{
+    static const char *const argv[] = {QM_SBINDIR "/quickmigd", NULL};
+    int code;
+
+    QM_EACH (vm, cib->primitives) {
+        if (!qm__stop_hold_blocks(cib, vm->id, &r->self) || qm__daemon_runs())
+            continue;
+        qm__warning("quickmigd has died; starting it, because the postponed "
+                    "stop of %s waits for it",
+                    vm->id);
+        (void) qm__spawn(argv, qm__deadline_in(CALL), &code, NULL, NULL, NULL);
+        return; /* the next read retries it */
+    }
 }
 
 /* The first reporter misses a fencing if it was that of its own node.  So each
@@ -172,7 +197,8 @@ read_cib(reporter *r)
     r->cib_read_at = qm__now();
     qm__role_restart_timeout();
     if (r->read_failed)
-        return !pacemaker_has_ended(r->self.id);
+        return !pacemaker_has_ended(r);
+    revive_daemon(r, cib);
     r->defining = qm__defines_start(cib);
     qm__notes_refresh(cib, qm__deadline_in(CALL));
     if (inspects_notes(r))
@@ -279,6 +305,7 @@ watch_daemon(reporter *r)
     if (r->daemon == qm__daemon_runs())
         return;
     r->daemon = !r->daemon;
+    r->cib_written = -1; /* read it soon */
     r->inspect = true;
     qm__mesh_send(r->replica.mesh, NULL, INSPECT);
 }
@@ -347,6 +374,7 @@ prepare(reporter *r, GError **error)
         .notes = {.began_us = g_get_real_time()},
         .links = {.self = r->self.name},
         .cib_read_at = -CIB_EVERY,
+        .answered_at = qm__now(),
         .witness_at = qm__deadline_in(WITNESS_EVERY),
         .changed = true,
     };
@@ -385,7 +413,7 @@ qm__reporter_main(void)
         return EXIT_FAILURE;
     }
     for (bool first = true; !open_files(&r, &why); first = false) {
-        if (why->code == QM_ERROR_BUSY || pacemaker_has_ended(r.self.id))
+        if (why->code == QM_ERROR_BUSY || pacemaker_has_ended(&r))
             return EXIT_SUCCESS;
         if (first)
             qm__warning("cannot record events yet: %s", why->message);
