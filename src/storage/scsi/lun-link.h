@@ -17,6 +17,8 @@
 #include <iscsi/scsi-lowlevel.h>
 #include "storage/iscsi/iscsi-wire.h"
 
+#undef static_assert /* libiscsi 1.20 hides C23's keyword behind a macro */
+
 #define QM_CDB_MAX QM_CDB /* bytes */
 /* The most immediate data that libiscsi negotiates, in bytes. */
 #define QM_IMMEDIATE_TUNED (256 * 1024u)
