@@ -17,7 +17,6 @@
 #define VALID_S    900 /* Pacemaker may have other work to finish first */
 #define QUERY_TIME (3 * QM_S)
 #define START_TIME (180 * QM_S) /* as the meta-data advises */
-#define KEEP       "keep"
 
 static const char *const names[] = {
     [QM_STOP_SAVE] = "save",
@@ -118,34 +117,8 @@ qm__stop_action_refresh(qm_engine *e)
 
 /* --- the cause ------------------------------------------------------------ */
 
-char *
-qm__stop_request_keep(uint64_t generation, int64_t now_s)
-{
-    return g_strdup_printf(KEEP ":%" PRIu64 ":%" PRIi64, generation,
-                           now_s + VALID_S);
-}
-
-bool
-qm__stop_request_keeps(const char *request)
-{
-    return request != NULL && g_str_has_prefix(request, KEEP ":");
-}
-
-/* A save loses nothing, so one condition is enough: the stop may be postponed
- * for hours, or follow a migration that was in progress. */
-static bool
-asks_to_keep(const char *request, uint64_t generation, int64_t now_s)
-{
-    g_auto(GStrv) fields = g_strsplit(request != NULL ? request : "", ":", 4);
-
-    return qm__stop_request_keeps(request) && g_strv_length(fields) == 3 &&
-           (g_ascii_strtoull(fields[1], NULL, 10) == generation ||
-            g_ascii_strtoll(fields[2], NULL, 10) >= now_s);
-}
-
-qm_stop_cause
-qm__stop_cause_find(const qm_cib *cib, const char *resource,
-                    uint64_t generation, int64_t now_s)
+static qm_stop_cause
+find_cause(const qm_cib *cib, const char *resource)
 {
     const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
 
@@ -153,9 +126,7 @@ qm__stop_cause_find(const qm_cib *cib, const char *resource,
         return qm__cib_flag(cib, "stop-all-resources", false)
                    ? QM_STOP_LASTING
                    : QM_STOP_BY_CLUSTER;
-    return asks_to_keep(qm__attr(r->meta, QM_STOP_REQUEST), generation, now_s)
-               ? QM_STOP_KEEP
-               : QM_STOP_DISABLED;
+    return qm__is_kept(r) ? QM_STOP_KEEP : QM_STOP_DISABLED;
 }
 
 /* Not if it was renamed, or if the agent is called by hand. */
@@ -219,9 +190,7 @@ query_cause(qm_engine *e)
     if (all != NULL && qm__cib_primitive(all, e->resource) == NULL)
         cause = was_deleted(e, all) ? QM_STOP_DISABLED : QM_STOP_BY_CLUSTER;
     else
-        cause =
-            qm__stop_cause_find(all != NULL ? all : own, e->resource,
-                                e->record.generation, g_get_real_time() / QM_S);
+        cause = find_cause(all != NULL ? all : own, e->resource);
     if (cause != QM_STOP_DISABLED)
         return cause;
     if (!is_role_certain(e, own, deadline))

@@ -8,14 +8,13 @@
  *
  * A request of "quickmig shutdown", "poweroff" or "reboot" overrides
  * stop_action for one stop.  It is a meta attribute of the resource:
- * "ACTION:GENERATION:EXPIRY", the last in seconds since 1970.  The ACTION of
- * "quickmig stop" is "keep".  It overrides nothing, and only distinguishes that
- * command from "crm resource stop".
+ * "ACTION:GENERATION:EXPIRY", the last in seconds since 1970.  That of
+ * "quickmig stop" is only "keep".  It overrides nothing, and distinguishes that
+ * command from "crm resource stop".  It does not expire: the stop may be
+ * postponed for hours, and the nodes' clocks may differ.
  */
 #include "engine/job-state.h"
-#include "pacemaker/model/cib-model.h"
-
-#define QM_STOP_REQUEST "quickmig-stop"
+#include "pacemaker/edit/temporary.h"
 
 /* The attribute's value; the caller frees. */
 char *qm__stop_request_new(qm_stop action, uint64_t generation, int64_t now_s);
@@ -30,14 +29,6 @@ bool qm__stop_request_apply(qm_engine *e);
  * stop_action by now, sets e->params.stop_action to that. */
 void qm__stop_action_refresh(qm_engine *e);
 
-/* The value for quickmig stop.  @generation 0: unknown.  The caller frees. */
-char *qm__stop_request_keep(uint64_t generation, int64_t now_s);
-/* Is @request (may be NULL) such a value? */
-bool qm__stop_request_keeps(const char *request);
-/* Why @resource, which is configured, is stopped.  Rules are not evaluated.
- * Pure. */
-qm_stop_cause qm__stop_cause_find(const qm_cib *cib, const char *resource,
-                                  uint64_t generation, int64_t now_s);
 /* True while a node may run release 0.5.0.  Its quickmig stop promises a save,
  * and cannot be distinguished from crm resource stop. */
 bool qm__stop_always_saves(int64_t deadline);

@@ -26,12 +26,6 @@ read_resource(const qm_op_context *ctx, const char *resource, qm_draft **ret,
             qm__refuse(error, "%s is not a resource any more", resource));
 }
 
-static const char *
-request_of(const qm_cib *cib, const char *resource)
-{
-    return qm__attr(qm__cib_primitive(cib, resource)->meta, QM_STOP_REQUEST);
-}
-
 /* Removes its own role, so that it inherits its group's, unless that one is
  * Stopped. */
 bool
@@ -49,14 +43,13 @@ qm__role_start(const qm_op_context *ctx, const char *resource, GError **error)
         ok = qm__resource_set(resource, true, ROLE, "Started", error);
     else
         ok = !qm__draft_changed(d) || qm__resource_unset(resource, ROLE, error);
-    if (ok && qm__stop_request_keeps(request_of(without, resource)))
-        qm__role_forget_keep(ctx, resource, request_of(without, resource));
+    if (ok && qm__is_kept(qm__cib_primitive(without, resource)))
+        qm__role_forget_keep(ctx, resource);
     return ok;
 }
 
 void
-qm__role_forget_keep(const qm_op_context *ctx, const char *resource,
-                     const char *request)
+qm__role_forget_keep(const qm_op_context *ctx, const char *resource)
 {
     g_autofree char *xpath =
         g_strdup_printf("/cib/configuration/resources//primitive[@id='%s']/"
@@ -64,9 +57,9 @@ qm__role_forget_keep(const qm_op_context *ctx, const char *resource,
                         resource);
     g_autoptr(GPtrArray) values = g_ptr_array_new();
 
-    g_ptr_array_add(values, (gpointer) request);
+    g_ptr_array_add(values, (gpointer) QM_KEEP_REQUEST);
     (void) qm__cib_remove_all(xpath, "@value", values, qm__op_deadline(ctx),
-                              NULL); /* else it expires */
+                              NULL); /* else quickmigd does */
 }
 
 static bool
@@ -85,7 +78,7 @@ update(const qm_op_context *ctx, const char *resource, bool stop,
                   "Stopped"))
         qm__draft_set_meta(d, resource, ROLE, "Stopped");
     /* A pending stop that found the role alone would shut the guest down. */
-    if (stop || !qm__stop_request_keeps(request_of(cib, resource)))
+    if (stop || !qm__is_kept(qm__cib_primitive(cib, resource)))
         qm__draft_set_meta(d, resource, QM_STOP_REQUEST, request);
     *ret_changed = qm__draft_changed(d);
     return qm__draft_commit(d, error);

@@ -26,8 +26,7 @@ bool qm__role_shut_down_for_now(const qm_op_context *ctx, const char *resource,
  * quickmig stop stays as long as its role. */
 bool qm__role_withdraw(const qm_op_context *ctx, const char *resource,
                        int64_t deadline, GError **error);
-/* Removes that @request, unless a later command has replaced it. */
-void qm__role_forget_keep(const qm_op_context *ctx, const char *resource,
-                          const char *request);
+/* Removes the request of quickmig stop, but no other one. */
+void qm__role_forget_keep(const qm_op_context *ctx, const char *resource);
 
 #endif

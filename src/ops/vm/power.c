@@ -200,7 +200,7 @@ check_can_save(const qm_power *p, GError **error)
 static bool
 stop(qm_power *p, GError **error)
 {
-    g_autofree char *request = NULL;
+    const char *request = NULL;
     g_auto(qm_stop_plan) plan = {0};
     bool saves;
 
@@ -218,8 +218,7 @@ stop(qm_power *p, GError **error)
                         plan.why);
     } else if (plan.by_cause) {
         qm__power_report(p, p->changed ? "saving its memory" : NULL);
-        request = qm__stop_request_keep(p->known ? p->record.generation : 0,
-                                        g_get_real_time() / QM_S);
+        request = QM_KEEP_REQUEST;
     }
     if (!qm__role_stop(p->ctx, p->id, request, error) || !await_stop(p, error))
         return false;
@@ -227,7 +226,7 @@ stop(qm_power *p, GError **error)
     if (request != NULL &&
         (p->changed ||
          qm__cluster_await_rest_of(p->id, qm__deadline_in(SETTLE), NULL)))
-        qm__role_forget_keep(p->ctx, p->id, request);
+        qm__role_forget_keep(p->ctx, p->id);
     if (p->changed && p->known && p->record.state == QM_STATE_OFF && saves)
         qm__op_warn(p->ctx,
                     "%s: its memory was NOT saved: %s; see the log of the node "

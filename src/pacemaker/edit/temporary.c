@@ -241,6 +241,12 @@ is_managed(const qm_cib *cib, const char *id)
 
 /* --- leftovers ----------------------------------------------------------- */
 
+bool
+qm__is_kept(const qm_cib_rsc *r)
+{
+    return qm__same(qm__attr(r->meta, QM_STOP_REQUEST), QM_KEEP_REQUEST);
+}
+
 GPtrArray *
 qm__temporary_list(const qm_cib *cib)
 {
@@ -250,6 +256,8 @@ qm__temporary_list(const qm_cib *cib)
         if (is_order(c, QM_HOLD_PREFIX) && is_managed(cib, c->first))
             g_ptr_array_add(ids, g_strdup(c->id));
     QM_EACH (r, cib->primitives) {
+        if (qm__is_kept(r) && !qm__cib_is_stopped(cib, r))
+            g_ptr_array_add(ids, g_strdup(r->id));
         for (size_t i = 0; r->vm && i < G_N_ELEMENTS(suffixes); i++) {
             g_autofree char *id = id_of(r->id, i);
 
@@ -260,7 +268,8 @@ qm__temporary_list(const qm_cib *cib)
     return ids;
 }
 
-/* The CIB manager compares the times, so one that was just renewed stays. */
+/* The CIB manager checks times and roles, so one that was just renewed stays.
+ */
 bool
 qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
                              GError **error)
@@ -269,7 +278,10 @@ qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
     g_autofree char *path = g_date_time_format(
         now,
         "/cib/configuration//*[self::rsc_order or "
+        "@name='" QM_STOP_REQUEST "' and @value='" QM_KEEP_REQUEST "' and "
+        "not(../../*/nvpair[@name='target-role' and @value='Stopped']) or "
         "translate(rule/date_expression/@end, '-T:Z', '') < %Y%m%d%H%M%S]");
 
-    return qm__cib_remove_all(path, "@id", ids, deadline, error);
+    return qm__cib_remove_all(path, "(@id | self::nvpair/../../@id)", ids,
+                              deadline, error);
 }

@@ -31,6 +31,11 @@ bool qm__temporary_is_here(const qm_cib *cib, const char *resource);
 bool qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                         const char *node, const char *end, GError **error);
 
+/* See engine/state/stop-request.h. */
+#define QM_STOP_REQUEST "quickmig-stop"
+#define QM_KEEP_REQUEST "keep"
+bool qm__is_kept(const qm_cib_rsc *r);
+
 /* Order constraints for the time in which a command has unmanaged @resource.
  * Their IDs begin with this. */
 #define QM_HOLD_PREFIX "quickmig-hold-"
@@ -48,7 +53,8 @@ bool qm__temporary_end_orders(const char *resource, bool all, int64_t deadline,
                               GError **error);
 
 /* The IDs of all these settings in @cib, but for the constraints of a resource
- * that is still unmanaged.  Pure.  Unref the array. */
+ * that is still unmanaged; and those of the resources that were started in
+ * spite of QM_KEEP_REQUEST.  Pure.  Unref the array. */
 GPtrArray *qm__temporary_list(const qm_cib *cib);
 bool qm__temporary_remove_expired(const GPtrArray *ids, int64_t deadline,
                                   GError **error);
