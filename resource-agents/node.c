@@ -312,6 +312,7 @@ stop(void)
     g_autoptr(GError) error = NULL;
     pid_t pid;
 
+    qm__daemon_expect(false);
     while ((!look(&pid, &error) || pid != 0) && !qm__passed(until)) {
         g_clear_error(&error);
         (void) qm__lift_limits();

@@ -13,6 +13,7 @@
 
 #define ANY_NODE     ""
 #define RUSH         "rush" /* has the time when it ends */
+#define EXPECTED     "node.expected"
 #define REQUEST      "probed"
 #define SERVICE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 
@@ -28,6 +29,25 @@ bool
 qm__daemon_runs(void)
 {
     return is_held(QM_DAEMON_LOCK);
+}
+
+void
+qm__daemon_expect(bool expected)
+{
+    g_autofree char *path = g_build_filename(qm__run_dir(), EXPECTED, NULL);
+
+    if (expected) /* else it counts only while it runs */
+        (void) g_file_set_contents(path, "", 0, NULL);
+    else
+        (void) unlink(path);
+}
+
+bool
+qm__daemon_will_run(void)
+{
+    g_autofree char *path = g_build_filename(qm__run_dir(), EXPECTED, NULL);
+
+    return qm__daemon_runs() || access(path, F_OK) == 0;
 }
 
 bool

@@ -22,6 +22,10 @@
 GStrv qm__task_environment(const char *name, const char *subject);
 
 bool qm__daemon_runs(void);
+/* Also if it has died: it is expected from its start until its stop, and is
+ * started again meanwhile. */
+bool qm__daemon_will_run(void);
+void qm__daemon_expect(bool expected);
 bool qm__reporter_runs(void);
 /* The reporter's environment; without one, that of a systemd service.  The
  * caller frees. */

@@ -95,7 +95,7 @@ yield(qm_engine *e, GError **why)
     case QM_YIELD_NEVER:
         break;
     case QM_YIELD_RETRY:
-        return qm__daemon_runs();
+        return qm__daemon_will_run();
     case QM_YIELD_BACKGROUND:
         e->job.late = true; /* the agent does the rest; an image stays valid */
         return true;
@@ -226,7 +226,7 @@ delays_failover(int64_t silence)
 static bool
 delays_failover_and_is_retried(int64_t silence)
 {
-    return qm__daemon_runs() && delays_failover(silence);
+    return qm__daemon_will_run() && delays_failover(silence);
 }
 
 static bool

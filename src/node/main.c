@@ -241,6 +241,7 @@ serve(node *n)
     (void) signal(SIGUSR1, SIG_IGN);
     (void) g_unix_signal_add(SIGTERM, on_signal, n);
     (void) g_unix_signal_add(SIGINT, on_signal, n);
+    qm__daemon_expect(true);
     qm__roles_start_residents();
     qm__scratch_files_sweep(); /* after a crash of the node */
     qm__firmware_keep();
@@ -252,6 +253,7 @@ serve(node *n)
     (void) g_timeout_add(TICK_MS, on_tick, n);
     g_main_loop_run(n->loop);
     qm__notice("ends");
+    qm__daemon_expect(false);
     qm__roles_end();
     qm__rehearsals_end();
     qm__evacuate_end();

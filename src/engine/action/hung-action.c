@@ -20,7 +20,7 @@ may_interrupt(qm_engine *e, const GError *why)
 {
     qm_local vm;
 
-    return qm__daemon_runs() && qm__engine_is_repeatable(e) &&
+    return qm__daemon_will_run() && qm__engine_is_repeatable(e) &&
            qm__cluster_open(qm__engine_call(e, e->t.end), &e->cluster, NULL) &&
            (why->code != QM_ERROR_CANCELLED ||
             (qm__engine_identify(e, &vm) &&

@@ -150,7 +150,7 @@ qm__stop_postpone_for_failover(qm_engine *e, GError **why)
     g_autoptr(GError) outcome = NULL;
     qm_local vm;
 
-    if (!qm__daemon_runs() || !qm__engine_identify(e, &vm) ||
+    if (!qm__daemon_will_run() || !qm__engine_identify(e, &vm) ||
         !qm__stop_postpone(e, &vm, "", cause, &outcome))
         return false;
     g_clear_error(why);

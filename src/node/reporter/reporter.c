@@ -29,7 +29,7 @@
 #include "outbox.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/cluster-noted.h"
-#include "pacemaker/edit/stop-hold.h"
+#include "pacemaker/failover.h"
 #include "pacemaker/fence-watch.h"
 #include "replica.h"
 #include "node/reconcile/reconcile.h"
@@ -58,7 +58,7 @@ typedef struct {
     qm_outbox outbox;
     qm_inspection cluster, storage, notes, links;
     GHashTable *left; /* for the next inspection */
-    int64_t cib_read_at, settled_at, witness_at;
+    int64_t cib_read_at, settled_at, witness_at, revive_at;
     int64_t answered_at; /* Corosync's last answer to a query */
     int64_t cib_written; /* the time of CIB_FILE */
     bool read_failed;    /* of the CIB, the last time */
@@ -149,25 +149,6 @@ pacemaker_has_ended(reporter *r)
     return true;
 }
 
-/* A postponed stop waits for quickmigd.  Until it has ended, Pacemaker neither
- * restarts the daemon nor begins the monitor that would. */
-static void
-revive_daemon(const reporter *r, const qm_cib *cib)
-{
-    static const char *const argv[] = {QM_SBINDIR "/quickmigd", NULL};
-    int code;
-
-    QM_EACH (vm, cib->primitives) {
-        if (!qm__stop_hold_blocks(cib, vm->id, &r->self) || qm__daemon_runs())
-            continue;
-        qm__warning("quickmigd has died; starting it, because the postponed "
-                    "stop of %s waits for it",
-                    vm->id);
-        (void) qm__spawn(argv, qm__deadline_in(CALL), &code, NULL, NULL, NULL);
-        return; /* the next read retries it */
-    }
-}
-
 /* The first reporter misses a fencing if it was that of its own node.  So each
  * further one records, in turn, those that it has judged and the log lacks. */
 static bool
@@ -198,7 +179,6 @@ read_cib(reporter *r)
     qm__role_restart_timeout();
     if (r->read_failed)
         return !pacemaker_has_ended(r);
-    revive_daemon(r, cib);
     r->defining = qm__defines_start(cib);
     qm__notes_refresh(cib, qm__deadline_in(CALL));
     if (inspects_notes(r))
@@ -297,6 +277,27 @@ start_witness(reporter *r)
         (void) qm__task_start(QM_TASK_WITNESS, "", NULL);
 }
 
+/* Pacemaker restarts quickmigd only after the actions in progress, and not at
+ * all beside a postponed stop.  That stop waits for the daemon, and a failover
+ * needs its current ratings. */
+static void
+revive_daemon(reporter *r)
+{
+    static const char *const argv[] = {QM_SBINDIR "/quickmigd", NULL};
+    g_auto(GStrv) postponed = NULL;
+    int code;
+
+    if (r->daemon || !qm__passed(r->revive_at) || !qm__daemon_will_run())
+        return;
+    postponed = qm__postponed_stops();
+    if (postponed[0] == NULL && !qm__node_left_lately())
+        return;
+    qm__warning("quickmigd has died; starting it, because %s waits for it",
+                postponed[0] != NULL ? "a postponed stop" : "a failover");
+    (void) qm__spawn(argv, qm__deadline_in(CALL), &code, NULL, NULL, NULL);
+    r->revive_at = qm__deadline_in(START_EVERY);
+}
+
 /* quickmigd stops and starts with its node's standby, which may be over before
  * the next regular inspection. */
 static void
@@ -305,7 +306,6 @@ watch_daemon(reporter *r)
     if (r->daemon == qm__daemon_runs())
         return;
     r->daemon = !r->daemon;
-    r->cib_written = -1; /* read it soon */
     r->inspect = true;
     qm__mesh_send(r->replica.mesh, NULL, INSPECT);
 }
@@ -338,6 +338,7 @@ serve(reporter *r)
             qm__replica_send_operations(&r->replica);
         qm__replica_announce(&r->replica);
         watch_daemon(r);
+        revive_daemon(r);
         r->outbox.rank = qm__mesh_rank(r->replica.mesh);
         if (r->has_key && qm__passed(r->settled_at)) {
             if (r->outbox.rank == 0)

@@ -87,16 +87,6 @@ qm__stop_hold_exists(const qm_cib *cib, const char *resource,
 }
 
 bool
-qm__stop_hold_blocks(const qm_cib *cib, const char *resource,
-                     const qm_node *node)
-{
-    g_autofree char *count = g_strdup_printf("fail-count-%s#stop_0", resource);
-
-    return qm__stop_hold_exists(cib, resource, node) &&
-           qm__cib_transient(cib, node->name, count) != NULL;
-}
-
-bool
 qm__stop_hold_set(const char *resource, const qm_node *node, int64_t deadline,
                   GError **error)
 {

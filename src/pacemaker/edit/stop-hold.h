@@ -16,9 +16,6 @@ bool qm__stop_hold_set(const char *resource, const qm_node *node,
                        int64_t deadline, GError **error);
 bool qm__stop_hold_exists(const qm_cib *cib, const char *resource,
                           const qm_node *node);
-/* Has the stop failed with it, and not been cleared yet?  Pure. */
-bool qm__stop_hold_blocks(const qm_cib *cib, const char *resource,
-                          const qm_node *node);
 /* CONFLICT: the failed stop is still recorded, so the node would be fenced.
  * BUSY: a stop is pending. */
 bool qm__stop_hold_remove(const char *resource, const qm_node *node,
