@@ -151,6 +151,8 @@ qm__stop_shut_down(qm_stopping *s, GError **error)
     qm__engine_report(e, "stop", "%s",
                       first ? "asking the guest to shut down"
                             : "shutting the guest down instead");
+    if (first) /* a stop that hangs is postponed from outside */
+        qm__engine_expect_shutdown(e);
     e->t.end = e->t.fallback; /* no call may take the time of a power-off */
     if ((held ? open_gates(e, error) : qm__stop_lock(s, error)) &&
         ask(&w, held, time_limit(e, failed, by_default), error))
