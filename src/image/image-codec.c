@@ -6,6 +6,9 @@
 
 #define DEFAULT     3 /* in levels[] */
 #define BACKOFF_MAX 64
+/* Rounds.  Memory that compresses well leaves room on a link only for a while,
+ * so that is no reason to go below the default. */
+#define LATELY 8
 
 /* Each takes up to twice the CPU time of the one before. */
 static const int levels[] = {0, -7, -3, 1, 2, 3, 6};
@@ -25,7 +28,7 @@ next_step(const qm_codec_choice *c, const qm_codec_round *r)
         return c->link_full ? MIN(c->step, 0) : -DEFAULT;
     if (on && r->waited < r->elapsed / 16 &&
         r->compressing > r->elapsed / 3 * 2)
-        return c->step - 1;
+        return c->step - (c->step > 0 || c->full_lately == 0);
     return c->step + (c->link_full && r->waited > r->compressing &&
                       DEFAULT + c->step + 1 < (int) G_N_ELEMENTS(levels));
 }
@@ -38,6 +41,8 @@ qm__codec_judge(qm_codec_choice *c, const qm_codec_round *r)
     bool worse = c->step != c->last_step && speed < c->last_speed * 0.9;
 
     c->link_full = r->waited > r->elapsed / 4;
+    c->full_lately =
+        c->link_full ? LATELY : c->full_lately - (c->full_lately > 0);
     c->last_speed = speed;
     if (worse) {
         c->step = c->last_step;

@@ -22,12 +22,13 @@ typedef struct {
 
 /* Zeroed. */
 typedef struct {
-    int step;          /* on the scale of levels; 0 is level 1 */
-    int last_step;     /* that of the last round, */
-    double last_speed; /* and its bytes/µs */
-    unsigned rest;     /* rounds before the next step */
-    unsigned backoff;  /* the last such rest */
-    bool link_full;    /* the storage was the limit in the last round */
+    int step;             /* on the scale of levels; 0 is level 1 */
+    int last_step;        /* that of the last round, */
+    double last_speed;    /* and its bytes/µs */
+    unsigned rest;        /* rounds before the next step */
+    unsigned backoff;     /* the last such rest */
+    bool link_full;       /* the storage was the limit in the last round */
+    unsigned full_lately; /* rounds for which that is remembered */
 } qm_codec_choice;
 
 /* For the next chunks; 0: no compression. */

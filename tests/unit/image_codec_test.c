@@ -96,12 +96,27 @@ follows_link_and_memory(void **state)
     assert_in_range(qm__codec_level(&c), 1, 2);
 }
 
+static void
+a_short_gap_on_a_full_link_keeps_the_level(void **state)
+{
+    qm_codec_choice c = {0};
+
+    (void) mean_speed(&c, &(host){80, 1, false}, 10);
+    for (int i = 0; i < 5; i++) {
+        (void) run_round(&c, &(host){200, 1, false});
+        assert_int_equal(qm__codec_level(&c), 1);
+    }
+    (void) mean_speed(&c, &(host){200, 1, false}, 5);
+    assert_true(qm__codec_level(&c) < 1);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(is_near_the_best_level_everywhere),
         cmocka_unit_test(follows_link_and_memory),
+        cmocka_unit_test(a_short_gap_on_a_full_link_keeps_the_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
