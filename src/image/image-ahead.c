@@ -24,8 +24,8 @@ struct qm_ahead {
     qm_store *store;
     uint64_t position; /* bytes in the log */
     uint32_t window_size;
-    uint64_t bytes, there; /* see qm__ahead_reach() */
-    window *windows;       /* a ring, in order of offset */
+    uint64_t there;  /* see qm__ahead_reach() */
+    window *windows; /* a ring, in order of offset */
     unsigned n_windows, first, count;
     unsigned least; /* windows that a chunk may need */
     qm_depth depth;
@@ -124,18 +124,9 @@ qm__ahead_most(const qm_ahead *a)
 }
 
 void
-qm__ahead_reach(qm_ahead *a, uint64_t bytes, uint64_t there)
+qm__ahead_reach(qm_ahead *a, uint64_t there)
 {
-    a->bytes = bytes;
     a->there = there;
-}
-
-static uint64_t
-reach(const qm_ahead *a)
-{
-    if (a->there > a->position)
-        return MIN(a->there, a->position + qm__ahead_most(a));
-    return a->position + MIN(a->bytes, qm__ahead_most(a));
 }
 
 /* Length of the next window to read; 0: enough is on its way.  What is needed
@@ -145,9 +136,12 @@ static uint32_t
 next_length(const qm_ahead *a, uint32_t need)
 {
     uint64_t left = a->store->capacity - a->next;
-    uint64_t must = a->position + need, may = reach(a);
+    uint64_t must = a->position + need;
+    uint64_t may = MIN(a->there, a->position + qm__ahead_most(a));
     uint32_t length = (uint32_t) MIN(a->window_size, left);
 
+    if (need > QM_CHUNK_HEADER && a->there <= must)
+        must += QM_CHUNK_HEADER; /* for qm__ahead_peek() */
     if (a->cut > a->next)
         length = (uint32_t) MIN(length, a->cut - a->next);
     if (a->next > a->position && a->next < must)
@@ -245,6 +239,27 @@ qm__ahead_get(qm_ahead *a, uint32_t length, const qm_ahead_patience *p,
     }
     *ret_bytes = a->bounce;
     return true;
+}
+
+bool
+qm__ahead_peek(qm_ahead *a, uint32_t skip, const qm_ahead_patience *p,
+               const uint8_t **ret_header, GError **error)
+{
+    const window *last;
+
+    *ret_header = NULL;
+    if (a->next != a->position + skip + QM_CHUNK_HEADER)
+        return true;
+    last = &a->windows[(a->first + a->count - 1) % a->n_windows];
+    *ret_header = last->buf + last->length - QM_CHUNK_HEADER;
+    return await(a, last, p, error);
+}
+
+bool
+qm__ahead_fetch(qm_ahead *a, uint32_t length, GError **error)
+{
+    return read_ahead(a, length, error) &&
+           (a->in_flight == 0 || a->store->ops->service(a->store, 0, error));
 }
 
 void

@@ -39,9 +39,8 @@ qm__ahead_wait(qm_ahead *a, const qm_ahead_patience *p, int fd, GError **error);
  * if all goes well. */
 unsigned qm__ahead_widen(qm_ahead *a, unsigned threads);
 
-/* Reads up to @bytes from the position on, or up to @there, if that is known
- * (not 0): all that has to be there is not asked for before it is needed. */
-void qm__ahead_reach(qm_ahead *a, uint64_t bytes, uint64_t there);
+/* Reads ahead up to @there, which is known to be written; 0: nothing is. */
+void qm__ahead_reach(qm_ahead *a, uint64_t there);
 /* As far as it makes sense at all, bytes. */
 uint64_t qm__ahead_most(const qm_ahead *a);
 
@@ -49,8 +48,14 @@ uint64_t qm__ahead_most(const qm_ahead *a);
  * the store ends before. */
 bool qm__ahead_get(qm_ahead *a, uint32_t length, const qm_ahead_patience *p,
                    const uint8_t **ret_bytes, GError **error);
-/* The same, for keeps, in exchange for *@buf; both have QM_CHUNK_MAX bytes,
- * aligned to blocks.  After qm__ahead_get() of as many. */
+/* After a qm__ahead_get() of @skip bytes: what may be the next header, if that
+ * is the last thing that was asked for; otherwise NULL. */
+bool qm__ahead_peek(qm_ahead *a, uint32_t skip, const qm_ahead_patience *p,
+                    const uint8_t **ret_header, GError **error);
+/* Starts to read the next @length bytes. */
+bool qm__ahead_fetch(qm_ahead *a, uint32_t length, GError **error);
+/* The next @length bytes, for keeps, in exchange for *@buf; both have
+ * QM_CHUNK_MAX bytes, aligned to blocks.  After qm__ahead_get() of as many. */
 void qm__ahead_exchange(qm_ahead *a, uint32_t length, uint8_t **buf);
 /* Goes on behind them. */
 void qm__ahead_advance(qm_ahead *a, uint32_t length);

@@ -16,18 +16,13 @@
 #include "image-ahead.h"
 #include "image-outlet.h"
 
-#define FOLLOW_MS   2 /* how often a chunk that is not there is looked for */
-#define AHEAD_FIRST (256 * 1024) /* bytes, behind a chunk that came */
-/* Bytes, behind a writer of whom nothing else is known: enough to keep a link
- * busy.  What is read before it is there is read twice. */
-#define AHEAD_FOLLOW (2 * 1024 * 1024)
+#define FOLLOW_MS 2 /* how often a chunk that is not there is looked for */
 
 struct qm_image_reader {
     qm_ahead *log;
     uint8_t vm_uuid[QM_UUID_LEN];
     uint64_t image_id;
     uint64_t sequence; /* of the next chunk */
-    uint64_t ahead;    /* bytes to have on their way */
     uint64_t there;    /* where the log ends, as far as is known; 0: unknown */
     /* of what was handed on: */
     uint64_t handed;    /* bytes of the log */
@@ -49,7 +44,6 @@ qm__image_reader_new(qm_store *store, const uint8_t *vm_uuid, uint64_t image_id)
     memcpy(r->vm_uuid, vm_uuid, QM_UUID_LEN);
     r->image_id = image_id;
     r->log = qm__ahead_new(store);
-    r->ahead = UINT64_MAX / 2; /* all of it is there */
     r->digest = g_checksum_new(G_CHECKSUM_SHA256);
     return r;
 }
@@ -161,7 +155,6 @@ nap(qm_image_reader *r, int64_t waits_since, int64_t read_began,
     int64_t least =
         CLAMP((qm__now() - waits_since) / QM_MS / 25, FOLLOW_MS, 40);
 
-    r->ahead = 0;
     r->there = 0;
     (void) poll(&threads, 1,
                 (int) MAX(MIN(ms, 10 * FOLLOW_MS),
@@ -170,32 +163,43 @@ nap(qm_image_reader *r, int64_t waits_since, int64_t read_began,
            qm__ahead_seek(r->log, qm__ahead_position(r->log), p, error);
 }
 
+/* A read of what is not there yet wastes the link, so only the next header
+ * shows how much may be read while chunk @c is being unpacked. */
+static bool
+prefetch(qm_image_reader *r, const qm_chunk *c, const qm_ahead_patience *p,
+         GError **error)
+{
+    const uint8_t *header;
+    qm_chunk next;
+
+    if (!qm__ahead_peek(r->log, qm__chunk_span(c), p, &header, error))
+        return false;
+    return header == NULL || !qm__chunk_in(header, r->vm_uuid, &next, NULL) ||
+           next.image_id != r->image_id || next.sequence != r->sequence + 1 ||
+           qm__ahead_fetch(r->log, qm__chunk_span(c) + qm__chunk_span(&next),
+                           error);
+}
+
 /* The next chunk, also if the writer has yet to write it. */
 static bool
 follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
              qm_chunk *ret_chunk, const uint8_t **ret_payload, GError **error)
 {
     int64_t since = qm__now();
-    bool napped = false;
 
     for (;;) {
         g_autoptr(GError) why = NULL;
         int64_t began = qm__now();
 
-        qm__ahead_reach(r->log, r->ahead, r->there);
+        qm__ahead_reach(r->log, follow ? r->there : UINT64_MAX);
         if (next_chunk(r, follow, p, ret_chunk, ret_payload, &why))
-            break;
+            return !follow || (ret_chunk->flags & QM_CHUNK_LAST) ||
+                   prefetch(r, ret_chunk, p, error);
         if (!follow || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
             return qm__propagate(error, &why);
-        napped = true;
         if (!nap(r, since, began, p, error))
             return false;
     }
-    /* Reading ahead of a writer that is waited for reads what is not there,
-     * twice. */
-    if (follow && !napped)
-        r->ahead = CLAMP(4 * r->ahead, AHEAD_FIRST, AHEAD_FOLLOW);
-    return true;
 }
 
 /* --- chunks that go ------------------------------------------------------ */
@@ -352,8 +356,6 @@ qm__image_read_to(qm_image_reader *r, int fd, bool follow, int64_t deadline,
     GError *why = NULL;
     bool ok;
 
-    if (follow)
-        r->ahead = 0; /* nothing has proved to be there */
     begin_threads(r, fd);
     if (r->outlet != NULL) {
         p.look = look_at_outlet;

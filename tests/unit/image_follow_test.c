@@ -337,6 +337,20 @@ write_part(qm_image_writer *w, const uint8_t *data, size_t length)
     assert_int_equal(close(fd), 0);
 }
 
+/* On a slow link, that would take the time from this copy and all others. */
+static void
+only_headers_are_read_in_vain(void **state)
+{
+    g_autoptr(fake_store) f = fake_store_new(40 * MIB, MIB);
+    g_autofree uint8_t *data = stream_new(LENGTH, STREAM_RANDOM);
+    g_autoptr(qm_image_writer) w =
+        qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_NONE);
+
+    write_part(w, data, LENGTH);
+    read_up_to(f, data, LENGTH);
+    assert_in_range(f->bytes_read, LENGTH, qm__image_written(w) + MIB / 2);
+}
+
 typedef struct {
     const qm_image_writer *w;
     int fd; /* the stream's writing end; -1: closed */
@@ -519,6 +533,7 @@ main(void)
         cmocka_unit_test(writer_that_died_is_not_believed),
         cmocka_unit_test(waiting_costs_little),
         cmocka_unit_test(following_reads_little_twice),
+        cmocka_unit_test(only_headers_are_read_in_vain),
         cmocka_unit_test(answers_taken_elsewhere_are_not_awaited),
         cmocka_unit_test(eager_writer_keeps_nothing_back),
         cmocka_unit_test(waiting_counts_where_it_is_for_the_storage),
