@@ -117,6 +117,7 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, usage),
     OF(qm_job, FIELD_U32, qemu),
     OF(qm_job, FIELD_U32, resets),
+    OF(qm_job, FIELD_U32, yields),
     OF(qm_job, FIELD_U64, versions),
     OF(qm_job, FIELD_TEXT, text),
 };

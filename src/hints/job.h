@@ -70,6 +70,7 @@ typedef struct {
     uint32_t usage;    /* of its busiest vCPU, in thousandths of a CPU */
     uint32_t qemu;   /* a qm_qemu_stage; source: STARVED if it gave up on it */
     uint32_t resets; /* source, 1: its QEMU's exit will give files to root */
+    uint32_t yields; /* source, 1: another copy has the link */
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */

@@ -63,6 +63,7 @@ static void
 set_mark(qm_pace *p, const qm_pace_sample *s)
 {
     p->mark = s->landed;
+    p->awaited_from = s->now + s->lag;
     p->stays = p->next_mark == LAST && !s->slow;
     p->next_mark = after(p, qm__pace_left(p, s->raw));
 }
@@ -115,5 +116,6 @@ qm__pace(qm_pace *p, const qm_pace_sample *s, bool *ret_mark)
         return QM_PACE_FAR;
     if (s->followed >= p->mark)
         return go_on(p, s, ret_mark);
-    return p->stays || is_due(p, s) ? QM_PACE_FAR : QM_PACE_GO;
+    return p->stays || s->now > p->awaited_from || is_due(p, s) ? QM_PACE_FAR
+                                                                : QM_PACE_GO;
 }

@@ -14,7 +14,8 @@
  * writer that waits while there is much to be written.
  *
  * Each message costs, so the target does not tell all the time where it is, but
- * when it has come to a mark.  A pure function of bytes.
+ * when it has come to a mark.  One that it does not reach in time is
+ * awaited, too.  A pure function.
  */
 #include <stdint.h>
 
@@ -28,8 +29,9 @@ typedef struct {
     uint64_t raw_rate; /* bytes/s that come from it; 0: unknown */
     bool warm;         /* the target's QEMU takes what comes */
     uint64_t mark;     /* bytes written: where the target is awaited; 0: none */
-    uint64_t next_mark; /* bytes left, when the next is set; 0: no more */
-    bool stays;         /* until it has come there */
+    uint64_t next_mark;   /* bytes left, when the next is set; 0: no more */
+    int64_t awaited_from; /* when it should have come there */
+    bool stays;           /* until it has come there */
 } qm_pace;
 
 typedef struct {
@@ -39,6 +41,7 @@ typedef struct {
     bool slow;         /* QEMU was told to copy slowly */
     uint64_t rate;     /* bytes/s; 0: unknown */
     uint64_t raw;      /* written, before compression */
+    int64_t now, lag;  /* the time that the target may need to reach a mark */
 } qm_pace_sample;
 
 typedef enum {

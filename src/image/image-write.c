@@ -21,6 +21,7 @@
 
 #define LOOK_AROUND_MS 50 /* how often keep_going is asked */
 #define BOUND_MS       5  /* how often the bound is, while it holds us back */
+#define TURN_MS        15 /* the same, while the link is another copy's */
 #define FLUSH_EVERY    (64 * 1024 * 1024) /* bytes */
 #define IN_FLIGHT_MAX  64
 #define ZSTD_LEVEL     1 /* where it does not adapt */
@@ -314,7 +315,7 @@ wait_held_back(qm_image_writer *w, bool storage, GError **error)
     int64_t before = qm__now(), took;
     bool ready;
 
-    if (!wait_for(w, w->wake_fd, BOUND_MS, &ready, error))
+    if (!wait_for(w, w->wake_fd, storage ? BOUND_MS : TURN_MS, &ready, error))
         return false;
     took = qm__now() - before;
     if (storage)

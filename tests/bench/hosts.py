@@ -22,6 +22,7 @@ from report import table
 LOADS = {"idle": [FullCache] * 4,
          "mixed": [FullCache, FullCache, Incompressible, Postgres]}
 SLOW, FAST = "400mbit", "1gbit"
+SLOWEST = "200mbit"  # two shared CPUs are not the limit there
 ZSTD = "--unsafe --parallel --compressed --comp-methods zstd"
 COLUMNS = ("seconds", "downtime_ms", "worst_ms", "mib", "cpu")
 
@@ -138,8 +139,8 @@ def sample(host, rate, step, how, rounds):
 
 def measure_peer(host, rates, rounds):
     host.evacuate("standby")
-    found = {(rate, "VirtualDomain"): sample(
-        host, rate, host.evacuate, "standby", rounds) for rate in rates}
+    found = {(SLOW, "VirtualDomain"): sample(
+        host, SLOW, host.evacuate, "standby", rounds)}
     host.set("migrate_options", ZSTD)
     for rate in rates:
         found[rate, "VirtualDomain, zstd"] = sample(
@@ -157,7 +158,7 @@ def measure_snapshot(host, rounds):
 
 
 def measure_load(load, rounds):
-    rates = (SLOW, FAST) if load == "idle" else (SLOW,)
+    rates = (SLOWEST, SLOW, FAST) if load == "idle" else (SLOW,)
     with Lab(daemons=False) as lab:
         host = Host(lab, LOADS[load])
         found = measure_peer(host, rates, rounds)
@@ -166,7 +167,7 @@ def measure_load(load, rounds):
         host.protect()
         host.evacuate("standby")
         for rate in rates:
-            for how in "standby", "drain":
+            for how in ("standby", "drain")[:1 if rate == SLOWEST else 2]:
                 found[rate, how] = sample(host, rate, host.evacuate, how,
                                           rounds)
         if load == "idle":

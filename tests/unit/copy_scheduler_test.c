@@ -50,6 +50,8 @@ as_few_copies_as_fill_the_link(void **state)
     EXPECT(b, STREAMS, ANY);
     EXPECT(b, FILLS, ANY);
     EXPECT(a, STREAMS, ANY);
+    EXPECT(c, STREAMS, 0);
+    EXPECT(a, IDLE, ANY);
     EXPECT(c, STREAMS, 1);
     EXPECT(b, IDLE, ANY);
     EXPECT(c, STREAMS, ANY);
@@ -82,10 +84,10 @@ one_switchover_has_the_link(void **state)
 {
     begin(32);
     EXPECT(a, ENDS, ANY);
-    EXPECT(b, FILLS, 3);
+    EXPECT(b, FILLS, 1);
     EXPECT(c, STREAMS, 0);
     EXPECT(b, ENDS, 0);
-    EXPECT(c, STREAMS, 3);
+    EXPECT(c, STREAMS, 1);
     EXPECT(a, PAUSES, ANY);
     EXPECT(b, ENDS, 0);
     EXPECT(c, STREAMS, 0);
@@ -113,7 +115,7 @@ a_copy_that_hangs_holds_nobody_up_for_long(void **state)
     EXPECT(b, STREAMS, 0);
     EXPECT(c, ENDS, 0);
     now += QM_S;
-    EXPECT(b, STREAMS, 3);
+    EXPECT(b, STREAMS, 1);
     EXPECT(c, ENDS, 0);
     now += 4 * QM_S;
     EXPECT(b, STREAMS, ANY);

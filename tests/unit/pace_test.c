@@ -181,7 +181,11 @@ test_nothing_is_on_its_way_at_the_last(void **state)
     assert_int_equal(p.next_mark, 0);
     /* A QEMU that copies slowly is not held up: the target keeps up. */
     qm__pace_look(&p, 9 * MIB, 91 * MIB);
-    s = (qm_pace_sample){93 * MIB, 93 * MIB, 90 * MIB, true, 0, 93 * MIB};
+    s = (qm_pace_sample){.written = 93 * MIB,
+                         .landed = 93 * MIB,
+                         .followed = 90 * MIB,
+                         .slow = true,
+                         .raw = 93 * MIB};
     p.next_mark = 8 * MIB;
     assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
     assert_true(mark);
@@ -226,6 +230,26 @@ test_slow_storage_has_a_short_backlog(void **state)
     assert_int_equal(backlog(800 * MIB, true), 32 * MIB);
 }
 
+/* QEMU may come to its end long before the next mark is due. */
+static void
+test_a_target_that_lags_is_awaited(void **state)
+{
+    qm_pace p = {.warm = true};
+    qm_pace_sample s = {
+        .written = 200 * MIB, .landed = 200 * MIB, .raw = 200 * MIB, .lag = 60};
+    bool mark;
+
+    qm__pace_look(&p, 1000 * MIB, 0);
+    assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
+    assert_true(mark);
+    s.now = 60;
+    assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
+    s.now = 61;
+    assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_FAR);
+    s.followed = s.landed;
+    assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
+}
+
 int
 main(void)
 {
@@ -238,6 +262,7 @@ main(void)
         cmocka_unit_test(test_two_marks_a_second),
         cmocka_unit_test(test_a_fast_copy_is_close_near_its_end),
         cmocka_unit_test(test_zeros),
+        cmocka_unit_test(test_a_target_that_lags_is_awaited),
         cmocka_unit_test(test_nothing_is_on_its_way_at_the_last),
         cmocka_unit_test(test_a_new_pass_has_marks_of_its_own),
     };

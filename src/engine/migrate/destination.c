@@ -35,8 +35,9 @@
 
 #define LOCK_AT_MOST   (5 * QM_S)
 #define LOOK_EVERY     (100 * QM_MS) /* at the record, while following */
-#define BEGIN_EVERY    (5 * QM_MS)   /* until the source begins to save */
-#define COMMIT_EVERY   QM_MS         /* when only the commit is awaited */
+#define LOOK_RARELY    QM_S
+#define BEGIN_EVERY    (5 * QM_MS) /* until the source begins to save */
+#define COMMIT_EVERY   QM_MS       /* when only the commit is awaited */
 #define BEGIN_AT_MOST  (20 * QM_S)
 #define COMMIT_AT_MOST (30 * QM_S)
 #define UNLOCK_AT_MOST QM_S
@@ -101,6 +102,18 @@ source_is_there(receiver *r, GError **error)
            refuse(r, "its source has left the cluster", error);
 }
 
+/* While the source says that it is copying, it would also report an abort. */
+static int64_t
+look_every(const receiver *r)
+{
+    int64_t age;
+    const qm_job *source = qm__hints_other(r->e->migration.hints, &age);
+
+    return source != NULL && source->phase != QM_PHASE_LOADED && age < 2 * QM_S
+               ? LOOK_RARELY
+               : LOOK_EVERY;
+}
+
 static bool
 check_source(receiver *r, GError **error)
 {
@@ -108,12 +121,13 @@ check_source(receiver *r, GError **error)
     bool begun,
         ok = check_record(r, &begun, error) && source_is_there(r, error);
 
-    r->next_look = qm__deadline_in(qm__check_interval(began, LOOK_EVERY));
+    r->next_look = qm__deadline_in(qm__check_interval(began, look_every(r)));
     return ok;
 }
 
 /* From what the source has told last: what is there, and whether the guest may
- * be paused any moment. */
+ * be paused any moment.  A copy that yields reads little at a time, because the
+ * other one's switchover would queue behind that. */
 static void
 read_ahead(const receiver *r)
 {
@@ -123,7 +137,7 @@ read_ahead(const receiver *r)
 
     if (r->reader == NULL || source == NULL)
         return;
-    qm__image_reader_is_there(r->reader, source->bytes);
+    qm__image_reader_is_there(r->reader, source->yields ? 0 : source->bytes);
     here = qm__image_read_bytes(r->reader);
     if (source->phase >= QM_PHASE_COPY &&
         source->total <= here + QM_NEAR_END / 2)
@@ -191,7 +205,7 @@ keep_going(void *opaque, GError **error)
     qm_engine *e = r->e;
     qm_job *job = qm__hints_job(e->migration.hints);
 
-    qm__job_alive(qm__engine_uuid(e));
+    qm__job_heartbeat();
     if (r->reader != NULL) {
         job->bytes = qm__image_read_bytes(r->reader);
         if (!check_starting(r, error) || !load_before_commit(r, error))

@@ -23,9 +23,9 @@
 #define PAUSE_AT_MOST  QM_S /* a longer one is no longer a short downtime */
 #define ENDING_AT_MOST (5 * QM_S) /* for each copy that is ahead */
 #define CPUS_A_COPY    2          /* for QEMU, libvirt's helper and the agent */
-/* Chunks.  Storage with a long latency still serves several copies at once. */
-#define WINDOW_BEHIND 1
-#define WINDOW_BESIDE 3 /* a switchover; it drains within milliseconds */
+#define WINDOW_NEXT                                                            \
+    1 /* chunks: it fills the gaps, and delays no switchover                   \
+       */
 
 /* Since when a copy has been waiting for the lock of @length bytes. */
 typedef struct {
@@ -136,10 +136,8 @@ window_in_line(const qm_ticket *t, bool ending)
     bool full = false;
     unsigned ahead = count_line(t, LINE, LINE + 2 * t->place, &full);
 
-    if (ending)
-        return ahead == 0 ? WINDOW_BESIDE : 0;
-    if (full)
-        return WINDOW_BEHIND;
+    if (ending || full)
+        return ahead == (ending ? 0 : 1) ? WINDOW_NEXT : 0;
     return ahead < MAX(t->cpus / CPUS_A_COPY, 1) ? QM_WINDOW_ANY : 0;
 }
 

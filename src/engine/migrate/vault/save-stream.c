@@ -33,6 +33,7 @@
 #define DEVICES       (UINT64_C(16) << 20) /* bytes; */
 #define ALLOWANCE_MIN (UINT64_C(8) << 20)  /* what is always there before */
 #define FLUSH_EVERY   (UINT64_C(32) << 20) /* bytes, while the guest runs */
+#define LAG_SHARE     5 /* of downtime_limit: the target may be behind */
 #define FOLLOWER_LATE (2 * QM_S)           /* silent, or without progress */
 #define BUFFERED_MAX  (UINT64_C(16) << 20) /* bytes, ahead of its QEMU */
 #define SMALL_SPEED                                                            \
@@ -296,7 +297,10 @@ pace(watch *w, const qm_job *target)
                         .followed = target->bytes,
                         .slow = w->slow,
                         .rate = qm__hints_job(w->e->migration.hints)->rate,
-                        .raw = qm__image_raw_bytes(w->w)};
+                        .raw = qm__image_raw_bytes(w->w),
+                        .now = qm__now(),
+                        .lag =
+                            w->e->params.downtime_limit_ms * QM_MS / LAG_SHARE};
     bool mark;
     qm_pace_verdict verdict = qm__pace(&w->pace, &s, &mark);
 

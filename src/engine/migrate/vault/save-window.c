@@ -7,14 +7,16 @@
 #include "engine/job-record.h"
 #include "engine/state/queue.h"
 #include "hints/pace.h"
+#include "image/image-depth.h"
 #include "save-window.h"
 
 #define NEAR_SHARE                                                             \
-    10             /* the end is also near with this part of a second left     \
-                    */
-#define FAR      4 /* times as much: a new pass has begun */
-#define STALLED  (500 * QM_MS) /* it loses its place in line */
-#define TIME_MIN (100 * QM_MS) /* the first bytes come from pipes */
+    10                /* the end is also near with this part of a second left  \
+                       */
+#define FAR         4 /* times as much: a new pass has begun */
+#define QUEUE_SHARE 8 /* of downtime_limit */
+#define STALLED     (500 * QM_MS) /* it loses its place in line */
+#define TIME_MIN    (100 * QM_MS) /* the first bytes come from pipes */
 
 bool
 qm__engine_may_finish(qm_engine *e)
@@ -95,6 +97,24 @@ stage_of(const qm_save_window *w, const qm_engine *e,
     return qm__image_fills_link(writer) ? QM_COPY_FILLS : QM_COPY_STREAMS;
 }
 
+/* Chunks; 0: any.  What is queued on a slow link when QEMU pauses the guest
+ * adds to the downtime.  That may happen early, because @left includes zeros.
+ */
+static unsigned
+in_flight(const qm_save_window *w, const qm_engine *e,
+          const qm_image_writer *writer, uint64_t left)
+{
+    uint64_t chunks = qm__save_window_rate(w) / QUEUE_SHARE *
+                      e->params.downtime_limit_ms / 1000 / QM_CHUNK_MAX;
+
+    if (w->chunks != QM_WINDOW_ANY)
+        return w->chunks;
+    return left <= 2 * QM_NEAR_END && e->save.copy == QM_COPY_LIVE &&
+                   qm__image_fills_link(writer) && chunks < QM_DEPTH_MIN
+               ? (unsigned) MAX(chunks, 2)
+               : 0;
+}
+
 void
 qm__save_window_update(qm_save_window *w, qm_engine *e, qm_image_writer *writer,
                        uint64_t left, bool paused)
@@ -113,7 +133,10 @@ qm__save_window_update(qm_save_window *w, qm_engine *e, qm_image_writer *writer,
         w->chunks =
             qm__ticket_window(e->save.ticket, stage_of(w, e, writer, paused));
     }
-    qm__image_writer_window(writer, w->chunks != QM_WINDOW_ANY ? w->chunks : 0);
+    qm__image_writer_window(
+        writer, in_flight(w, e, writer, paused ? UINT64_MAX : left));
+    if (e->migration.hints != NULL)
+        qm__hints_job(e->migration.hints)->yields = w->chunks != QM_WINDOW_ANY;
     if (e->save.live != NULL)
         qm__live_yield(e->save.live, w->chunks != QM_WINDOW_ANY);
 }
