@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
+#include "base/proc.h"
 #include "sbd.h"
 
 #define PID_FILE    "/run/sbd.pid"
@@ -164,6 +166,8 @@ qm__sbd_runs(void)
     return process != NULL;
 }
 
+/* True also if that cannot be determined, as for a lack of descriptors: only
+ * without a disk does Pacemaker's wait prove anything. */
 static bool
 watches_disk(void)
 {
@@ -172,15 +176,19 @@ watches_disk(void)
 
     while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
         g_autofree char *process = g_build_filename("/proc", name, NULL);
-        g_autofree char *title = NULL;
+        g_autofree char *comm = NULL, *title = NULL;
 
-        if (!g_ascii_isdigit(*name) || !is_sbd(process))
+        if (!g_ascii_isdigit(*name))
             continue;
-        title = read_below(process, "cmdline");
-        if (g_str_has_prefix(title, WATCHER "/"))
+        comm = qm__read_text("%s/comm", process);
+        if (comm != NULL && strcmp(comm, "sbd") != 0)
+            continue;
+        title = qm__read_text("%s/cmdline", process);
+        if (title != NULL ? g_str_has_prefix(title, WATCHER "/")
+                          : access(process, F_OK) == 0)
             return true;
     }
-    return false;
+    return dir == NULL;
 }
 
 /* Only root can look; for others the file counts. */

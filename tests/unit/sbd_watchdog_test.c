@@ -4,6 +4,12 @@
  * When a fencing by watchdog proves that the node is down.
  */
 #include "config.h"
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
 #include "unit.h"
 #include "base/timeouts.h"
 #include "models.h"
@@ -119,6 +125,35 @@ running_sbd_is_no_fencing_yet(void **state)
     assert_false(qm__watchdog_is_unused(cib_of(WAITS("20s" RUNS, ""))));
 }
 
+/* This process poses as sbd.  One descriptor suffices to find it, but not to
+ * search for its disk's watcher. */
+static void
+an_unknown_disk_counts_as_one(void **state)
+{
+    g_autofree char *pid = g_strdup_printf("%d", (int) getpid());
+    struct rlimit usual;
+    bool runs, has_disk;
+    int lowest;
+
+    if (unshare(CLONE_NEWNS) != 0)
+        skip();
+    assert_int_equal(mount("none", "/", "none", MS_REC | MS_PRIVATE, NULL), 0);
+    assert_int_equal(mount("tmpfs", "/run", "tmpfs", 0, NULL), 0);
+    assert_true(g_file_set_contents("/run/sbd.pid", pid, -1, NULL));
+    assert_int_equal(prctl(PR_SET_NAME, "sbd"), 0);
+    lowest = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(close(lowest), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(
+        setrlimit(RLIMIT_NOFILE,
+                  &(struct rlimit){(rlim_t) lowest + 1, usual.rlim_max}),
+        0);
+    runs = qm__sbd_runs();
+    has_disk = !qm__sbd_is_diskless();
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_true(runs && has_disk);
+}
+
 int
 main(void)
 {
@@ -127,6 +162,7 @@ main(void)
         cmocka_unit_test(the_new_name_needs_a_new_pacemaker),
         cmocka_unit_test(covers_the_listed_nodes),
         cmocka_unit_test(running_sbd_is_no_fencing_yet),
+        cmocka_unit_test(an_unknown_disk_counts_as_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
