@@ -47,8 +47,8 @@ await(qm_engine *e, qm_wish *wish, GError **error)
             e->job.late = true;
             return qm__fail(
                 error, QM_ERROR_BUSY,
-                "VM %s: timed out waiting for other saves and restores "
-                "on this node",
+                "VM %s: the other saves and restores on this node leave "
+                "too little time",
                 qm_vault_get_info(e->vault)->name);
         }
         if (qm__job_wait(e, nap, INT64_MAX, error) != QM_WAIT_DONE)
