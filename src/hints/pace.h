@@ -14,8 +14,8 @@
  * writer that waits while there is much to be written.
  *
  * Each message costs, so the target does not tell all the time where it is, but
- * when it has come to a mark.  One that it does not reach in time is
- * awaited, too.  A pure function.
+ * when it has come to a mark.  If that takes too long, it is awaited, too.  A
+ * pure function.
  */
 #include <stdint.h>
 

@@ -24,6 +24,7 @@ struct qm_image_reader {
     uint64_t image_id;
     uint64_t sequence; /* of the next chunk */
     uint64_t there;    /* where the log ends, as far as is known; 0: unknown */
+    bool yields;       /* it reads one chunk at a time */
     /* of what was handed on: */
     uint64_t handed;    /* bytes of the log */
     uint64_t raw_total; /* bytes of the stream */
@@ -193,7 +194,7 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
 
         qm__ahead_reach(r->log, follow ? r->there : UINT64_MAX);
         if (next_chunk(r, follow, p, ret_chunk, ret_payload, &why))
-            return !follow || (ret_chunk->flags & QM_CHUNK_LAST) ||
+            return !follow || r->yields || (ret_chunk->flags & QM_CHUNK_LAST) ||
                    prefetch(r, ret_chunk, p, error);
         if (!follow || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
             return qm__propagate(error, &why);
@@ -398,9 +399,10 @@ qm__image_read_bytes(const qm_image_reader *r)
 }
 
 void
-qm__image_reader_is_there(qm_image_reader *r, uint64_t end)
+qm__image_reader_is_there(qm_image_reader *r, uint64_t end, bool yields)
 {
-    r->there = end;
+    r->there = yields ? 0 : end;
+    r->yields = yields;
 }
 
 bool

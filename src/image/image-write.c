@@ -21,7 +21,7 @@
 
 #define LOOK_AROUND_MS 50 /* how often keep_going is asked */
 #define BOUND_MS       5  /* how often the bound is, while it holds us back */
-#define TURN_MS        15 /* the same, while the link is another copy's */
+#define TURN_MS        15 /* the same, while the storage is not the reason */
 #define FLUSH_EVERY    (64 * 1024 * 1024) /* bytes */
 #define IN_FLIGHT_MAX  64
 #define ZSTD_LEVEL     1 /* where it does not adapt */

@@ -170,8 +170,9 @@ qm__image_read_to(qm_image_reader *r, int fd, bool follow, int64_t deadline,
                   qm_keep_going keep_going, void *opaque, GError **error);
 uint64_t qm__image_read_bytes(const qm_image_reader *r);
 /* The log is there up to @end, bytes, they say: so far it is read ahead.  If
- * they are wrong it only takes longer. */
-void qm__image_reader_is_there(qm_image_reader *r, uint64_t end);
+ * they are wrong it only takes longer.  One that @yields reads nothing ahead.
+ */
+void qm__image_reader_is_there(qm_image_reader *r, uint64_t end, bool yields);
 
 /* The key ring of the image with this id; without slots if it has none, or if
  * the image is not there. */

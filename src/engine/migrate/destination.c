@@ -137,7 +137,7 @@ read_ahead(const receiver *r)
 
     if (r->reader == NULL || source == NULL)
         return;
-    qm__image_reader_is_there(r->reader, source->yields ? 0 : source->bytes);
+    qm__image_reader_is_there(r->reader, source->bytes, source->yields);
     here = qm__image_read_bytes(r->reader);
     if (source->phase >= QM_PHASE_COPY &&
         source->total <= here + QM_NEAR_END / 2)

@@ -23,9 +23,7 @@
 #define PAUSE_AT_MOST  QM_S /* a longer one is no longer a short downtime */
 #define ENDING_AT_MOST (5 * QM_S) /* for each copy that is ahead */
 #define CPUS_A_COPY    2          /* for QEMU, libvirt's helper and the agent */
-#define WINDOW_NEXT                                                            \
-    1 /* chunks: it fills the gaps, and delays no switchover                   \
-       */
+#define WINDOW_NEXT    1          /* chunks: it fills gaps, and delays nobody */
 
 /* Since when a copy has been waiting for the lock of @length bytes. */
 typedef struct {

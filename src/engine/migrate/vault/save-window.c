@@ -10,11 +10,9 @@
 #include "image/image-depth.h"
 #include "save-window.h"
 
-#define NEAR_SHARE                                                             \
-    10                /* the end is also near with this part of a second left  \
-                       */
-#define FAR         4 /* times as much: a new pass has begun */
-#define QUEUE_SHARE 8 /* of downtime_limit */
+#define NEAR_SHARE  10 /* of a second: with so much left, the end is near */
+#define FAR         4  /* times as much: a new pass has begun */
+#define QUEUE_SHARE 8  /* of downtime_limit */
 #define STALLED     (500 * QM_MS) /* it loses its place in line */
 #define TIME_MIN    (100 * QM_MS) /* the first bytes come from pipes */
 
@@ -98,8 +96,7 @@ stage_of(const qm_save_window *w, const qm_engine *e,
 }
 
 /* Chunks; 0: any.  What is queued on a slow link when QEMU pauses the guest
- * adds to the downtime.  That may happen early, because @left includes zeros.
- */
+ * adds to the downtime.  That may happen early: @left includes zeros. */
 static unsigned
 in_flight(const qm_save_window *w, const qm_engine *e,
           const qm_image_writer *writer, uint64_t left)
@@ -110,7 +107,8 @@ in_flight(const qm_save_window *w, const qm_engine *e,
     if (w->chunks != QM_WINDOW_ANY)
         return w->chunks;
     return left <= 2 * QM_NEAR_END && e->save.copy == QM_COPY_LIVE &&
-                   qm__image_fills_link(writer) && chunks < QM_DEPTH_MIN
+                   (w->has_yielded || qm__image_fills_link(writer)) &&
+                   chunks < QM_DEPTH_MIN
                ? (unsigned) MAX(chunks, 2)
                : 0;
 }
@@ -133,6 +131,7 @@ qm__save_window_update(qm_save_window *w, qm_engine *e, qm_image_writer *writer,
         w->chunks =
             qm__ticket_window(e->save.ticket, stage_of(w, e, writer, paused));
     }
+    w->has_yielded |= w->chunks != 0 && w->chunks != QM_WINDOW_ANY;
     qm__image_writer_window(
         writer, in_flight(w, e, writer, paused ? UINT64_MAX : left));
     if (e->migration.hints != NULL)

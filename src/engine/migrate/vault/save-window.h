@@ -19,6 +19,7 @@ typedef struct {
     uint64_t raw;       /* bytes from QEMU by the last update */
     uint64_t own_bytes; /* those that came while it had the link, */
     int64_t own_time;   /* in so much time */
+    bool has_yielded;   /* so the link was full, which it could not measure */
 } qm_save_window;
 
 /* False for a pre-copy that migrate_to has not asked to finish yet. */
