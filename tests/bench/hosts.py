@@ -150,7 +150,6 @@ def measure_peer(host, rates, rounds):
 
 
 def measure_snapshot(host, rounds):
-    gluster.start(host.lab)
     host.set("snapshot", gluster.MOUNT)
     samples = sample(host, FAST, host.restart, "snapshot", rounds)
     host.set("snapshot", None)
@@ -160,6 +159,8 @@ def measure_snapshot(host, rounds):
 def measure_load(load, rounds):
     rates = (SLOWEST, SLOW, FAST) if load == "idle" else (SLOW,)
     with Lab(daemons=False) as lab:
+        if load == "idle":  # first, in case it is not installed
+            gluster.start(lab)
         host = Host(lab, LOADS[load])
         found = measure_peer(host, rates, rounds)
         if load == "idle":
