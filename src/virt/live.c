@@ -8,7 +8,7 @@
 #include "vm-load.h"
 
 #define LOOK_MIN     (25 * QM_MS)
-#define LOOK_MAX     (400 * QM_MS) /* each look is two calls */
+#define LOOK_MAX     (500 * QM_MS) /* each look is two calls */
 #define LOOKS_LEFT   3             /* in what remains of a pass */
 #define CALL_LIMIT   (2 * QM_S)
 #define SLOW_LOOK    (100 * QM_MS) /* when QEMU is about to pause the guest */
