@@ -47,7 +47,7 @@ qm__daemon_will_run(void)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), EXPECTED, NULL);
 
-    return qm__daemon_runs() || access(path, F_OK) == 0;
+    return qm__daemon_runs() || g_file_test(path, G_FILE_TEST_EXISTS);
 }
 
 bool

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <unistd.h>
 #include "base/proc.h"
 #include "sbd.h"
 
@@ -127,35 +126,15 @@ qm__sbd_parse(const char *text)
 
 /* --- its processes ------------------------------------------------------- */
 
-/* @process: "/proc/1". */
-static char *
-read_below(const char *process, const char *name)
-{
-    g_autofree char *path = g_build_filename(process, name, NULL);
-    char *text;
-
-    return g_file_get_contents(path, &text, NULL, NULL) ? text : g_strdup("");
-}
-
-static bool
-is_sbd(const char *process)
-{
-    g_autofree char *name = read_below(process, "comm");
-
-    return strcmp(name, "sbd\n") == 0;
-}
-
 /* Its directory in /proc; NULL: it does not run. */
 static char *
 inquisitor(void)
 {
-    g_autofree char *text = NULL, *process = NULL;
+    g_autofree char *pid = qm__read_text(PID_FILE);
+    g_autofree char *name =
+        pid != NULL ? qm__read_text("/proc/%s/comm", pid) : NULL;
 
-    if (!g_file_get_contents(PID_FILE, &text, NULL, NULL))
-        return NULL;
-    process = g_strdup_printf("/proc/%" G_GUINT64_FORMAT,
-                              g_ascii_strtoull(g_strstrip(text), NULL, 10));
-    return is_sbd(process) ? g_steal_pointer(&process) : NULL;
+    return qm__same(name, "sbd") ? g_strconcat("/proc/", pid, NULL) : NULL;
 }
 
 bool
@@ -185,7 +164,7 @@ watches_disk(void)
             continue;
         title = qm__read_text("%s/cmdline", process);
         if (title != NULL ? g_str_has_prefix(title, WATCHER "/")
-                          : access(process, F_OK) == 0)
+                          : g_file_test(process, G_FILE_TEST_EXISTS))
             return true;
     }
     return dir == NULL;
@@ -218,9 +197,9 @@ device_timeout(dev_t device)
                                ? g_strdup("/sys/class/watchdog/watchdog0")
                                : g_strdup_printf("/sys/dev/char/%u:%u",
                                                  major(device), minor(device));
-    g_autofree char *text = read_below(dir, "timeout");
+    g_autofree char *path = g_build_filename(dir, "timeout", NULL);
 
-    return (unsigned) MIN(g_ascii_strtoull(text, NULL, 10), G_MAXINT16);
+    return (unsigned) MIN(qm__read_labelled(path, ""), G_MAXINT16);
 }
 
 qm_sbd
