@@ -22,10 +22,12 @@
 #include "base/daemon.h"
 #include "base/each.h"
 #include "base/harden.h"
+#include "base/proc.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "config/param-value.h"
+#include "pacemaker/failover.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/stop-all.h"
 
@@ -164,22 +166,12 @@ migration_speed(GError **error)
     return plain;
 }
 
-static char *
-read_proc(const char *dir, const char *name)
-{
-    g_autofree char *path = g_build_filename(dir, name, NULL);
-    char *text;
-
-    return g_file_get_contents(path, &text, NULL, NULL) ? text : g_strdup("");
-}
-
 static bool
 is_named_daemon(const char *pid)
 {
-    g_autofree char *proc = g_build_filename("/proc", pid, NULL);
-    g_autofree char *name = read_proc(proc, "comm");
+    g_autofree char *name = qm__read_text("/proc/%s/comm", pid);
 
-    return strcmp(name, "quickmigd\n") == 0;
+    return qm__same(name, "quickmigd");
 }
 
 static bool
@@ -240,25 +232,22 @@ start(void)
 }
 
 /* When the whole cluster starts, VMs start at the same time as the daemon, but
- * after the probes.
- *
- * Pacemaker restarts the daemon only after the VMs' stops.  One that is
- * postponed waits for the daemon in turn, so the monitor starts it then. */
+ * after the probes.  The reporter restarts a dead daemon sooner than a monitor,
+ * but may have died with it. */
 static int
 monitor_or_probe(void)
 {
     const char *interval = g_getenv("OCF_RESKEY_CRM_meta_interval");
-    g_auto(GStrv) postponed = qm__postponed_stops();
+    const char *waiter = qm__daemon_awaited_by();
     int code = monitor();
 
     if (code != OCF_NOT_RUNNING)
         return code;
     if (interval == NULL || strcmp(interval, "0") == 0) {
         tell_spread(qm__deadline_in(PROBE_TIME));
-    } else if (postponed[0] != NULL) {
-        qm__warning("quickmigd has died; starting it, because the postponed "
-                    "stop of %s waits for it",
-                    postponed[0]);
+    } else if (waiter != NULL) {
+        qm__warning("quickmigd has died; starting it, because %s waits for it",
+                    waiter);
         code = start();
     }
     return code;
@@ -270,18 +259,17 @@ is_daemon(const char *pid)
     g_autofree char *given =
         g_build_filename(qm__run_dir(), QM_DAEMON_LOCK, NULL);
     g_autofree char *lock = realpath(given, NULL);
-    g_autofree char *proc = g_build_filename("/proc", pid, NULL);
-    g_autofree char *fds = g_build_filename(proc, "fd", NULL);
-    g_autofree char *infos = g_build_filename(proc, "fdinfo", NULL);
+    g_autofree char *fds = g_build_filename("/proc", pid, "fd", NULL);
 
     if (!is_named_daemon(pid) || lock == NULL)
         return false;
     QM_EACH_FILE (fd, fds) {
-        g_autofree char *info = read_proc(infos, fd);
+        g_autofree char *info = qm__read_text("/proc/%s/fdinfo/%s", pid, fd);
         g_autofree char *path = g_build_filename(fds, fd, NULL);
         g_autofree char *file = g_file_read_link(path, NULL);
 
-        if (strstr(info, "\nlock:") != NULL && g_strcmp0(file, lock) == 0)
+        if (qm__same(file, lock) && info != NULL &&
+            strstr(info, "\nlock:") != NULL)
             return true;
     }
     return false;

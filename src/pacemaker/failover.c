@@ -119,6 +119,19 @@ qm__node_left_lately(void)
     return g_get_real_time() - qm__departure_latest() <= QM_RECOVERY_LASTS;
 }
 
+/* Pacemaker restarts quickmigd only after the actions in progress, and not at
+ * all beside a postponed stop.  That stop waits for the daemon, and a failover
+ * needs its current ratings. */
+const char *
+qm__daemon_awaited_by(void)
+{
+    g_auto(GStrv) postponed = qm__postponed_stops();
+
+    return postponed[0] != NULL     ? "a postponed stop"
+           : qm__node_left_lately() ? "a failover"
+                                    : NULL;
+}
+
 static bool
 awaits_start(const qm_status_rsc *r)
 {

@@ -17,6 +17,9 @@
 bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);
 /* Then its VMs may still be failing over.  This does not query Pacemaker. */
 bool qm__node_left_lately(void);
+/* What cannot wait until Pacemaker restarts a quickmigd that has died here;
+ * NULL: nothing.  This does not query Pacemaker either. */
+const char *qm__daemon_awaited_by(void);
 /* BUSY: a node has left lately, and a VM that no constraint ties to @own
  * is not being started yet. */
 bool

@@ -277,23 +277,18 @@ start_witness(reporter *r)
         (void) qm__task_start(QM_TASK_WITNESS, "", NULL);
 }
 
-/* Pacemaker restarts quickmigd only after the actions in progress, and not at
- * all beside a postponed stop.  That stop waits for the daemon, and a failover
- * needs its current ratings. */
 static void
 revive_daemon(reporter *r)
 {
     static const char *const argv[] = {QM_SBINDIR "/quickmigd", NULL};
-    g_auto(GStrv) postponed = NULL;
+    const char *waiter;
     int code;
 
-    if (r->daemon || !qm__passed(r->revive_at) || !qm__daemon_will_run())
-        return;
-    postponed = qm__postponed_stops();
-    if (postponed[0] == NULL && !qm__node_left_lately())
+    if (r->daemon || !qm__passed(r->revive_at) || !qm__daemon_will_run() ||
+        (waiter = qm__daemon_awaited_by()) == NULL)
         return;
     qm__warning("quickmigd has died; starting it, because %s waits for it",
-                postponed[0] != NULL ? "a postponed stop" : "a failover");
+                waiter);
     (void) qm__spawn(argv, qm__deadline_in(CALL), &code, NULL, NULL, NULL);
     r->revive_at = qm__deadline_in(START_EVERY);
 }
