@@ -159,7 +159,8 @@ qm__stop_shut_down(qm_stopping *s, GError **error)
         s->ended = failed ? "the guest shut down: it failed its health checks"
                           : "the guest shut down";
     e->t.end = end;
-    if (held && s->ended == NULL && e->job.postponed)
+    /* A fallback is reported as such, unless it ends after this action. */
+    if (held && !first && s->ended == NULL && e->job.postponed)
         qm__engine_expect_shutdown(e);
     if (s->ended != NULL || e->job.postponed)
         return s->ended != NULL;

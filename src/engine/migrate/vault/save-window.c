@@ -118,6 +118,7 @@ qm__save_window_update(qm_save_window *w, qm_engine *e, qm_image_writer *writer,
                        uint64_t left, bool paused)
 {
     uint64_t near = MAX(QM_NEAR_END, qm__save_window_rate(w) / NEAR_SHARE);
+    bool yields;
 
     measure(w, qm__image_raw_bytes(writer));
     if (left <= near)
@@ -131,11 +132,12 @@ qm__save_window_update(qm_save_window *w, qm_engine *e, qm_image_writer *writer,
         w->chunks =
             qm__ticket_window(e->save.ticket, stage_of(w, e, writer, paused));
     }
-    w->has_yielded |= w->chunks != 0 && w->chunks != QM_WINDOW_ANY;
+    yields = w->chunks != QM_WINDOW_ANY;
+    w->has_yielded |= yields && w->chunks != 0;
     qm__image_writer_window(
         writer, in_flight(w, e, writer, paused ? UINT64_MAX : left));
     if (e->migration.hints != NULL)
-        qm__hints_job(e->migration.hints)->yields = w->chunks != QM_WINDOW_ANY;
+        qm__hints_job(e->migration.hints)->yields = yields;
     if (e->save.live != NULL)
-        qm__live_yield(e->save.live, w->chunks != QM_WINDOW_ANY);
+        qm__live_yield(e->save.live, yields);
 }
