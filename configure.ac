@@ -126,7 +126,7 @@ m4_foreach_w([flag],
   [QM_TRY_CFLAG(m4_defn([flag]))
 ])
 AS_IF([test "x$enable_gcc_warnings" = xyes], [QM_CFLAGS="$QM_CFLAGS -Werror"])
-QM_LDFLAGS="-Wl,-z,relro -Wl,-z,now -Wl,-z,noexecstack"
+QM_LDFLAGS="-Wl,-z,relro -Wl,-z,now -Wl,-z,noexecstack -Wl,--as-needed"
 QM_CPPFLAGS=
 AS_IF([test "x$with_sanitizers" != xno],
   [QM_CFLAGS="$QM_CFLAGS -fsanitize=$with_sanitizers -fno-omit-frame-pointer"
