@@ -42,25 +42,29 @@ is_only_starting(const qm_pass *p, const qm_status_rsc *r, const qm_vm_view *vm)
            qm__status_runs_on(r, p->self.name);
 }
 
-static bool
-stops_bystander(const qm_pass *p, const qm_simulation *s)
+/* The IDs of those that have something to lose: they run, and would go on
+ * running.  @s has not been changed yet. */
+static GPtrArray *
+list_bystanders(const qm_pass *p, const qm_simulation *s)
 {
+    GPtrArray *ids = g_ptr_array_new();
+
     QM_EACH (r, p->status->resources) {
         const qm_vm_view *vm = g_hash_table_lookup(p->by_id, r->id);
 
         if (r->active && !r->cloned && !r->fence &&
-            (qm__status_is_wanted(r) || !r->managed) &&
+            qm__simulation_node(s, r->id) != NULL &&
             !is_only_starting(p, r, vm) &&
-            (vm == NULL || !qm__is_lost_here(vm, p->node.now)) &&
-            qm__simulation_node(s, r->id) == NULL)
-            return true;
+            (vm == NULL || !qm__is_lost_here(vm, p->node.now)))
+            g_ptr_array_add(ids, (gpointer) r->id);
     }
-    return false;
+    return ids;
 }
 
 /* The votes are read after the other nodes' announcements. */
 static const char *
-find_fence_obstacle(const qm_pass *p, const qm_simulation *s)
+find_fence_obstacle(const qm_pass *p, const qm_simulation *s,
+                    const GPtrArray *bystanders)
 {
     g_auto(GStrv) needed = NULL;
 
@@ -71,13 +75,20 @@ find_fence_obstacle(const qm_pass *p, const qm_simulation *s)
         return "the quorum depends on it";
     if (p->strangers > 0)
         return "it runs a VM that quickmig does not protect";
-    return stops_bystander(p, s) ? "another resource would stay down" : NULL;
+    QM_EACH_IN (const char, id, bystanders) {
+        g_autofree char *text = g_strconcat(id, " would stay down", NULL);
+
+        if (qm__simulation_node(s, id) == NULL)
+            return g_intern_string(text);
+    }
+    return NULL;
 }
 
 static bool
 simulate(qm_pass *p, qm_loss loss, GError **error)
 {
     g_autoptr(qm_simulation) s = NULL;
+    g_autoptr(GPtrArray) bystanders = NULL;
     bool any = false;
 
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
@@ -86,6 +97,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
         return true;
     if (!qm__simulation_new(p->cib, &s, error))
         return false;
+    bystanders = list_bystanders(p, s);
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
         QM_EACH (n, qm__is_lost_here(vm, p->node.now) ? p->cib->nodes : NULL)
             if (!may_take_over(p, n->name, vm->resource))
@@ -105,7 +117,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
                 to != NULL && may_take_over(p, to, vm->resource);
     }
     if (loss == QM_LOSS_UNFENCED)
-        p->node.fence_obstacle = find_fence_obstacle(p, s);
+        p->node.fence_obstacle = find_fence_obstacle(p, s, bystanders);
     return true;
 }
 
