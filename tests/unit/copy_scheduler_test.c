@@ -100,6 +100,51 @@ one_switchover_has_the_link(void **state)
 }
 
 static void
+a_switchover_has_scarce_cpus_to_itself(void **state)
+{
+    begin(2);
+    EXPECT(a, ENDS, ANY);
+    EXPECT(b, STREAMS, 0);
+}
+
+static void
+only_the_next_copy_begins(void **state)
+{
+    begin(2);
+    assert_true(qm__ticket_may_begin(a));
+    assert_true(qm__ticket_may_begin(b));
+    assert_false(qm__ticket_may_begin(c));
+    EXPECT(a, STREAMS, ANY);
+    now += 10 * QM_S;
+    assert_false(qm__ticket_may_begin(c));
+    EXPECT(a, PAUSES, ANY);
+    now += 10 * QM_S;
+    assert_false(qm__ticket_may_begin(c));
+    g_clear_pointer(&a, qm__ticket_free);
+    assert_true(qm__ticket_may_begin(c));
+
+    begin(32);
+    assert_true(qm__ticket_may_begin(a));
+    assert_true(qm__ticket_may_begin(b));
+    assert_true(qm__ticket_may_begin(c));
+    EXPECT(a, FILLS, ANY);
+    assert_false(qm__ticket_may_begin(c));
+    EXPECT(b, IDLE, ANY);
+    assert_true(qm__ticket_may_begin(c));
+}
+
+static void
+copies_that_never_stream_delay_the_next_briefly(void **state)
+{
+    begin(2);
+    assert_true(qm__ticket_may_begin(a));
+    assert_true(qm__ticket_may_begin(b));
+    assert_false(qm__ticket_may_begin(c));
+    now += 5 * QM_S;
+    assert_true(qm__ticket_may_begin(c));
+}
+
+static void
 a_paused_guest_never_waits(void **state)
 {
     begin(2);
@@ -110,7 +155,7 @@ a_paused_guest_never_waits(void **state)
 static void
 a_copy_that_hangs_holds_nobody_up_for_long(void **state)
 {
-    begin(2);
+    begin(4);
     EXPECT(a, PAUSES, ANY);
     EXPECT(b, STREAMS, 0);
     EXPECT(c, ENDS, 0);
@@ -149,6 +194,9 @@ main(void)
         cmocka_unit_test(no_more_copies_than_the_cpus_serve),
         cmocka_unit_test(equal_deadlines_have_an_order),
         cmocka_unit_test(one_switchover_has_the_link),
+        cmocka_unit_test(a_switchover_has_scarce_cpus_to_itself),
+        cmocka_unit_test(only_the_next_copy_begins),
+        cmocka_unit_test(copies_that_never_stream_delay_the_next_briefly),
         cmocka_unit_test(a_paused_guest_never_waits),
         cmocka_unit_test(a_copy_that_hangs_holds_nobody_up_for_long),
         cmocka_unit_test(without_its_file_nobody_waits),

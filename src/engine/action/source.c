@@ -10,6 +10,7 @@
 #include <string.h>
 #include "base/crash.h"
 #include "base/fail.h"
+#include "engine/state/copy-scheduler.h"
 #include "base/log.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
@@ -29,6 +30,8 @@
 
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
 #define DAEMON_EVERY   (50 * QM_MS)
+#define LINK_EVERY     (200 * QM_MS)
+#define SMALL_GUEST    (UINT64_C(256) << 20) /* bytes */
 
 /* Is there anything left to do, or has it been done already? */
 static bool
@@ -246,6 +249,24 @@ agree(qm_engine *e, const qm_node *target, GError **error)
 
 /* --- the move ------------------------------------------------------------ */
 
+/* A small guest is copied in less time than its QEMU takes to start. */
+static bool
+await_link(qm_engine *e, GError **error)
+{
+    if (e->migration.transport->flag || e->dom->memory <= SMALL_GUEST)
+        return true;
+    e->save.ticket = qm__ticket_new(e->t.work, g_get_num_processors());
+    for (bool first = true; !qm__ticket_may_begin(e->save.ticket);
+         first = false) {
+        if (first)
+            qm__engine_report(e, "turn", "waiting: other copies use the link");
+        qm__hints_progress(e->migration.hints);
+        if (qm__job_wait(e, LINK_EVERY, INT64_MAX, error) != QM_WAIT_DONE)
+            return false;
+    }
+    return true;
+}
+
 static bool
 try_save(qm_engine *e, const qm_node *target, GError **error)
 {
@@ -257,7 +278,8 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
         return false;
     open_hints(e, target);
     qm__hints_job(e->migration.hints)->resets = qm__files_get_reset(e);
-    if (!invite_target(e, target, error) || !agree(e, target, error) ||
+    if (!await_link(e, error) || !invite_target(e, target, error) ||
+        !agree(e, target, error) ||
         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error))
         return false;
     qm__fingerprint_hand_over(e);
@@ -300,6 +322,7 @@ save_for(qm_engine *e, const qm_node *target, GError **error)
     GError *why = NULL;
 
     while (!try_save(e, target, &why)) {
+        g_clear_pointer(&e->save.ticket, qm__ticket_free);
         if (!try_again(e, target, &why)) {
             g_propagate_error(error, why);
             return false;

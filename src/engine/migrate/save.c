@@ -334,7 +334,8 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 
     e->paused_at = 0; /* of a save that failed */
     e->save.ran_on = false;
-    e->save.ticket = qm__ticket_new(deadline, g_get_num_processors());
+    if (e->save.ticket == NULL)
+        e->save.ticket = qm__ticket_new(deadline, g_get_num_processors());
     if (e->migration.hints != NULL)
         qm__hints_phase(e->migration.hints, QM_PHASE_COPY, NULL);
     ok = wake(e, again, error) &&

@@ -6,6 +6,7 @@
  *
  *   0                   shared by those whose guest is paused
  *   ENDING, for place   the one that may switch over
+ *   QUEUE + place       one that wants the link, from before it begins
  *   LINE + 2 × place    one that streams; with the next byte, it fills the link
  */
 #include "config.h"
@@ -18,10 +19,12 @@
 #define PAUSED    0
 #define ENDING    1
 #define PLACE_MAX (INT64_C(1) << 56)
+#define QUEUE     (2 * PLACE_MAX)
 #define LINE      (4 * PLACE_MAX)
 
 #define PAUSE_AT_MOST  QM_S /* a longer one is no longer a short downtime */
 #define ENDING_AT_MOST (5 * QM_S) /* for each copy that is ahead */
+#define BEGIN_AT_MOST  (5 * QM_S) /* until one of those ahead streams */
 #define CPUS_A_COPY    2          /* for QEMU, libvirt's helper and the agent */
 #define WINDOW_NEXT    1          /* chunks: it fills gaps, and delays nobody */
 
@@ -35,7 +38,8 @@ struct qm_ticket {
     int fd;
     off_t place;
     int64_t yield_until;
-    unsigned cpus;
+    int64_t used_at;  /* when another copy was last seen to use the link */
+    unsigned streams; /* that the CPUs serve at once */
     qm_copy_stage stage;
     awaited pause, ending;
 };
@@ -72,7 +76,8 @@ qm__ticket_new(int64_t deadline, unsigned cpus)
                  0600);
     t->place = CLAMP(deadline, 1, PLACE_MAX);
     t->yield_until = deadline - qm__remaining(deadline) / 2;
-    t->cpus = cpus;
+    t->used_at = qm__now();
+    t->streams = MAX(cpus / CPUS_A_COPY, 1);
     return t;
 }
 
@@ -93,7 +98,14 @@ publish(qm_ticket *t, qm_copy_stage stage)
     if (stage == t->stage)
         return;
     t->stage = stage;
-    (void) set_lock(t, F_UNLCK, stage >= QM_COPY_ENDS ? LINE : 0, 0);
+    (void) set_lock(t, F_UNLCK, LINE, 0);
+    if (stage < QM_COPY_ENDS)
+        (void) set_lock(t, F_UNLCK, 0, stage == QM_COPY_IDLE ? LINE : QUEUE);
+    while (stage == QM_COPY_BEGINS &&
+           find_lock(t, QUEUE + t->place, QUEUE + t->place + 1).l_len > 0)
+        t->place++;
+    if (stage == QM_COPY_BEGINS)
+        (void) set_lock(t, F_WRLCK, QUEUE + t->place, 1);
     if (stage == QM_COPY_PAUSES)
         (void) set_lock(t, F_RDLCK, PAUSED, 1);
     if (stage != QM_COPY_STREAMS && stage != QM_COPY_FILLS)
@@ -134,9 +146,25 @@ window_in_line(const qm_ticket *t, bool ending)
     bool full = false;
     unsigned ahead = count_line(t, LINE, LINE + 2 * t->place, &full);
 
-    if (ending || full)
-        return ahead == (ending ? 0 : 1) ? WINDOW_NEXT : 0;
-    return ahead < MAX(t->cpus / CPUS_A_COPY, 1) ? QM_WINDOW_ANY : 0;
+    if (ending) /* its QEMU and libvirt must not wait for a CPU */
+        return ahead == 0 && t->streams > 1 ? WINDOW_NEXT : 0;
+    if (full)
+        return ahead == 1 ? WINDOW_NEXT : 0;
+    return ahead < t->streams ? QM_WINDOW_ANY : 0;
+}
+
+bool
+qm__ticket_may_begin(qm_ticket *t)
+{
+    bool full = false;
+
+    publish(t, QM_COPY_BEGINS);
+    if (count_line(t, LINE, LINE + 2 * PLACE_MAX, &full) > 0 ||
+        find_lock(t, PAUSED, QUEUE).l_len > 0)
+        t->used_at = qm__now();
+    return qm__passed(MIN(t->yield_until, t->used_at + BEGIN_AT_MOST)) ||
+           count_line(t, QUEUE, QUEUE + t->place, &(bool){false}) <=
+               (full ? 1 : t->streams);
 }
 
 unsigned

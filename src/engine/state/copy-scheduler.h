@@ -17,6 +17,7 @@
 
 typedef enum {
     QM_COPY_IDLE,    /* it waits for something else, or is not in line */
+    QM_COPY_BEGINS,  /* see qm__ticket_may_begin() */
     QM_COPY_STREAMS, /* and leaves room on the link */
     QM_COPY_FILLS,   /* the link */
     QM_COPY_ENDS,    /* QEMU may pause the guest at any moment */
@@ -32,6 +33,10 @@ typedef struct qm_ticket qm_ticket;
 qm_ticket *qm__ticket_new(int64_t deadline, unsigned cpus);
 void qm__ticket_free(qm_ticket *t);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_ticket, qm__ticket_free)
+
+/* Is it next, after those that stream?  Until then a migration would only slow
+ * its guest down, and keep a QEMU waiting on the destination. */
+bool qm__ticket_may_begin(qm_ticket *t);
 
 /* Publishes the copy's @stage, and returns how many chunks it may have in
  * flight now.  It takes a few system calls, and never blocks. */
