@@ -15,7 +15,7 @@ from full import PRIMITIVE
 from guests import MAC, FullCache, Incompressible, Postgres
 from meter import CpuTime
 from move import limit
-from peers import Peer
+from peers import Peer, QuickmigDirect
 from report import table
 
 # They have one address, so only the last one stays on the network.
@@ -174,6 +174,10 @@ def measure_load(load, rounds):
         if load == "idle":
             found["restart", "quickmig"] = sample(host, FAST, host.restart,
                                                   "quickmig", rounds)
+            for vm in host.vms:
+                host.run("quickmig", "set", vm, *QuickmigDirect.params)
+            found[SLOW, "standby, direct with zstd"] = sample(
+                host, SLOW, host.evacuate, "standby", rounds)
     return {": ".join(key): samples for key, samples in found.items()}
 
 
