@@ -10,10 +10,10 @@
 #include <string.h>
 #include "base/crash.h"
 #include "base/fail.h"
-#include "engine/state/copy-scheduler.h"
 #include "base/log.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
+#include "engine/state/copy-scheduler.h"
 #include "engine/migrate/refusal.h"
 #include "engine/migrate/speed-limit.h"
 #include "engine/job-record.h"

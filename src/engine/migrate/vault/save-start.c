@@ -256,8 +256,10 @@ await_switchover(qm_save *s, GError **error)
 
     if (s->job != NULL && !qm__save_is_small(s))
         return true;
-    if (e->migration.precopy)
+    if (e->migration.precopy) {
         qm__precopy_wait(e);
+        (void) qm__ticket_window(e->save.ticket, QM_COPY_IDLE); /* leaves it */
+    }
     while (!qm__engine_may_finish(e))
         if (!wait_a_moment(s, POLL_MS, error))
             return false;
