@@ -82,7 +82,9 @@ class Peer:
     def check_intact(self, boot):
         self.guest.wait_running(self.lab, self.name)
         if self.boot() != boot:
-            raise BenchError(f"{self.name} was rebooted")
+            panic = b"Kernel panic" in self.lab.console(self.name).read_bytes()
+            raise BenchError(f"{self.name} was rebooted"
+                             + (" by a panic of its kernel" if panic else ""))
 
     def node(self):
         where = self.lab.locate(self.name)
