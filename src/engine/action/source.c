@@ -253,7 +253,7 @@ agree(qm_engine *e, const qm_node *target, GError **error)
 static bool
 await_link(qm_engine *e, GError **error)
 {
-    if (e->migration.transport->flag || e->dom->memory <= SMALL_GUEST)
+    if (!e->migration.transport->queues || e->dom->memory <= SMALL_GUEST)
         return true;
     e->save.ticket = qm__ticket_new(e->t.work, g_get_num_processors());
     for (bool first = true; !qm__ticket_may_begin(e->save.ticket);
