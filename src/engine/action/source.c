@@ -253,7 +253,8 @@ agree(qm_engine *e, const qm_node *target, GError **error)
 static bool
 await_link(qm_engine *e, GError **error)
 {
-    if (!e->migration.transport->queues || e->dom->memory <= SMALL_GUEST)
+    if (!qm__transport_kind(e->migration.transport->flag)->uses_image ||
+        e->dom->memory <= SMALL_GUEST)
         return true;
     e->save.ticket = qm__ticket_new(e->t.work, g_get_num_processors());
     for (bool first = true; !qm__ticket_may_begin(e->save.ticket);

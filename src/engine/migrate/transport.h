@@ -13,7 +13,6 @@
 struct qm_transport {
     bool flag;               /* see qm_transport_kind */
     bool leaves_qemu;        /* the source's still exists after the commit */
-    bool queues;             /* its copies take turns on the node's link */
     unsigned first_pause_ms; /* see qm_converge_limits */
     /* What is tried after a failure, if may_fall_back agrees; NULL: nothing. */
     const qm_transport *fallback;

@@ -54,7 +54,6 @@ choose(qm_engine *e, const qm_node *target, GError **error)
 
 const qm_transport qm__transport_vault = {
     .leaves_qemu = true,
-    .queues = true,
     .choose = choose,
     .transfer = qm__engine_save_image,
     .receive = qm__receive_image,
