@@ -7,6 +7,7 @@
 #include <string.h>
 #include "rating/capacity.h"
 #include "doctor.h"
+#include "pacemaker/edit/vm-config.h"
 #include "pacemaker/failover.h"
 #include "ops/diagnose/blocker.h"
 
@@ -294,6 +295,24 @@ find_daemon(const cli_patient *p)
     return NULL;
 }
 
+/* Neither crmsh nor pcs need be installed.  A @daemon keeps its settings. */
+static char *
+clone_fix(const qm_cib_rsc *daemon)
+{
+    g_autofree char *clone = qm__daemon_clone_xml();
+
+    if (daemon == NULL)
+        return g_strdup_printf("cibadmin --modify --allow-create --scope "
+                               "configuration --xml-text '%s'",
+                               clone);
+    return g_strdup_printf(
+        "xml=$(cibadmin --query --xpath \"//primitive[@id='%s']\") && "
+        "cibadmin --delete --xml-text \"$xml\" && cibadmin --create --scope "
+        "resources --xml-text "
+        "\"<clone id='%s-clone'>$xml</clone>\"",
+        daemon->id, daemon->id);
+}
+
 void
 cli_check_node_daemon(cli_examination *x)
 {
@@ -309,10 +328,7 @@ cli_check_node_daemon(cli_examination *x)
                 daemon == NULL
                     ? "quickmigd does not run"
                     : "quickmigd is not a clone, so it runs on one node only"),
-            g_strdup("crm configure primitive quickmigd ocf:quickmig:Node "
-                     "op monitor interval=15s timeout=20s; crm configure "
-                     "clone quickmigd-clone quickmigd meta "
-                     "interleave=true"));
+            clone_fix(daemon));
         return;
     }
     QM_EACH (n, p->monitor->hosts) {

@@ -15,7 +15,11 @@
 #include "ops/diagnose/vm-problems.h"
 #include "engine/action/idle-copy.h"
 
-#define ATTRIBUTE      "quickmig-initiator" /* set by quickmigd */
+#define ATTRIBUTE "quickmig-initiator" /* set by quickmigd */
+/* iscsi-iname belongs to open-iscsi, which a node need not have. */
+#define NEW_NAME                                                               \
+    "mkdir -p /etc/iscsi && echo InitiatorName=iqn.2026-11.org.quickmig:"      \
+    "$(cat /proc/sys/kernel/random/uuid) >/etc/iscsi/initiatorname.iscsi"
 #define KNOWS_KEEP_TPM 8009000 /* virsh, as libvirt counts versions */
 
 const char *
@@ -48,15 +52,13 @@ compare_names(cli_examination *x, GHashTable *seen, const char *node,
         g_hash_table_insert(seen, g_strdup(name), g_strdup(node));
         return;
     }
-    cli_find(x, CLI_ERROR, node,
-             g_strdup_printf("its initiator name %s is also that of %s: the "
-                             "iSCSI target treats them as one host, and "
-                             "reservations do not protect one from the other",
-                             name, other),
-             g_strdup_printf("echo InitiatorName=$(iscsi-iname) "
-                             ">/etc/iscsi/initiatorname.iscsi   # on %s, "
-                             "with no VM running there",
-                             node));
+    cli_find(
+        x, CLI_ERROR, node,
+        g_strdup_printf("its initiator name %s is also that of %s: the "
+                        "iSCSI target treats them as one host, and "
+                        "reservations do not protect one from the other",
+                        name, other),
+        g_strdup_printf(NEW_NAME "   # on %s, with no VM running there", node));
 }
 
 void
@@ -68,9 +70,7 @@ cli_check_initiator(cli_examination *x)
 
     if (p->initiator == NULL)
         cli_find(x, CLI_ERROR, cli_self_name(p),
-                 g_strdup(p->initiator_error->message),
-                 g_strdup("echo InitiatorName=$(iscsi-iname) "
-                          ">/etc/iscsi/initiatorname.iscsi"));
+                 g_strdup(p->initiator_error->message), g_strdup(NEW_NAME));
     else
         compare_names(x, seen, cli_self_name(p), p->initiator);
     QM_EACH (n, p->monitor != NULL ? p->monitor->hosts : NULL) {
@@ -97,11 +97,9 @@ cli_check_permissions(cli_examination *x)
         unsigned bad = s->mode & s->rule->forbidden;
 
         if (s->missing && s->rule->must_exist)
-            cli_find(
-                x, CLI_ERROR, s->path,
-                g_strdup_printf("it is missing: %s", s->rule->why),
-                g_strdup(
-                    "systemd-tmpfiles --create   # or reinstall quickmig"));
+            cli_find(x, CLI_ERROR, s->path,
+                     g_strdup_printf("it is missing: %s", s->rule->why),
+                     g_strdup("mount its file system on this node"));
         else if (s->missing)
             continue;
         else if (s->foreign)

@@ -66,8 +66,8 @@ cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
                                      "encrypts its saved state: it can neither "
                                      "save nor restore it (%s)",
                                      why->message),
-                     g_strdup_printf("virsh secret-dumpxml %s   # define it "
-                                     "here as on the other nodes",
+                     g_strdup_printf("virsh secret-list   # on a node that has "
+                                     "%s; define it here as it is there",
                                      r->params->image_secret));
     }
 }

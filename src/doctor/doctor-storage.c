@@ -20,16 +20,19 @@ cli_moves_along(const cli_patient *p, const char *resource)
 static void
 report(cli_examination *x, const char *resource, qm_storage_dep *t)
 {
-    g_autoptr(GString) commands = g_string_new(NULL);
+    g_autoptr(GString) xml = g_string_new(NULL);
     g_autoptr(GPtrArray) one = g_ptr_array_new();
 
     g_ptr_array_add(one, t);
-    qm__storage_deps_crm(one, resource, commands);
-    cli_find(x, t->cloned ? CLI_WARNING : CLI_ERROR, resource,
-             g_strdup_printf("it needs the %s, and Pacemaker %s %s without it",
-                             t->text, t->cloned ? "starts and stops" : "moves",
-                             t->id),
-             g_strchomp(g_strdup(commands->str)));
+    qm__storage_deps_xml(one, resource, xml);
+    cli_find(
+        x, t->cloned ? CLI_WARNING : CLI_ERROR, resource,
+        g_strdup_printf("it needs the %s, and Pacemaker %s %s without it",
+                        t->text, t->cloned ? "starts and stops" : "moves",
+                        t->id),
+        g_strdup_printf("cibadmin --modify --allow-create --scope constraints "
+                        "--xml-text '<constraints>%s</constraints>'",
+                        xml->str));
 }
 
 void

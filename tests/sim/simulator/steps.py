@@ -124,14 +124,15 @@ class Steps:
         reply, _ = json.JSONDecoder().raw_decode(self.output,
                                                  self.output.index("{\n"))
         return [f for f in reply["findings"] if f["check"] == check and
-                f["severity"] in ("warning", "error")]
+                (f["severity"] in ("warning", "error") or f["fix"])]
 
     def do_follow(self, node, check):
         found = yield from self.problems(node, check)
         if not found:
             raise Failure(f"doctor finds nothing in {check}: {self.output}")
         for finding in found:
-            yield from self.command(node, "sh", "-c", finding["fix"])
+            yield from self.command(node, "sh", "-c", re.sub(
+                r"\bMIB$", "1024", finding["fix"]).replace("ADDRESS", "root"))
             if self.code != 0:
                 raise Failure(f"{finding['fix']} fails: {self.output}")
         yield from self.settle()
