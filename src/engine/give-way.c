@@ -16,12 +16,13 @@
 #include "pacemaker/stalled-recovery.h"
 #include "base/patience.h"
 
-#define INTERVAL     (3 * QM_S)
-#define INTERVAL_MAX (8 * QM_S)
-#define QUERY_TIME   (5 * QM_S)
-#define QUERY_SHARE  20 /* one part in so many of the action's time */
-#define TIMES_MAX    3
-#define GAVE_WAY     "gave-way" /* note: "GENERATION COUNT" */
+#define INTERVAL      (3 * QM_S)
+#define INTERVAL_MAX  (8 * QM_S)
+#define QUERY_TIME    (5 * QM_S)
+#define QUERY_SHARE   20         /* one part in so many of the action's time */
+#define MEMBERS_EVERY (QM_S / 2) /* libquorum touches a megabyte of stack */
+#define TIMES_MAX     3
+#define GAVE_WAY      "gave-way" /* note: "GENERATION COUNT" */
 
 /* What the action's own checks tell its watchdog. */
 static _Atomic int64_t checked_at, clear_until;
@@ -117,6 +118,9 @@ may_delay_failover(qm_engine *e, GError **error)
     if (qm__job_row(e->job.kind)->yield == QM_YIELD_NEVER ||
         e->job.must_finish || qm__engine_no_failover(e, &why))
         return true;
+    /* A migration is not repeated after a node has left. */
+    if (e->migration.is_source && !qm__cluster_still_whole(e->cluster, error))
+        return false;
     if (yield(e, &why))
         return qm__fail(error, QM_ERROR_CANCELLED, "%s", why->message);
     e->job.must_finish = true;
@@ -128,9 +132,12 @@ static bool
 may_migrate(qm_engine *e, GError **error)
 {
     qm_hints *hints = e->migration.hints;
+    bool due = qm__passed(e->job.next_members);
 
+    if (due)
+        e->job.next_members = qm__deadline_in(MEMBERS_EVERY);
     return (hints == NULL || qm__hints_check(hints, error)) &&
-           qm__cluster_still_whole(e->cluster, error) &&
+           (!due || qm__cluster_still_whole(e->cluster, error)) &&
            ((e->paused_at != 0 && !qm__passed(e->paused_at + INTERVAL)) ||
             may_delay_failover(e, error));
 }

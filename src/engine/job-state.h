@@ -32,7 +32,7 @@ typedef struct {
     bool (*postpone)(qm_engine *e, GError **why);
     GError *failover; /* that was waiting at the last query; NULL: none */
     bool makes_room;  /* a failover waits, and needs this action to finish */
-    int64_t next_query;
+    int64_t next_query, next_members; /* of Pacemaker, and of Corosync */
 } qm_job_state;
 
 /* How the guest's memory is copied. */

@@ -2,10 +2,10 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * What corosync knows: who this node is, who else there is, who is a member,
- * whether there is quorum.  Every answer that decides about ownership is asked
- * for anew, so that none is older than the call.  corosync's client waits for
- * corosync without limit; so each exchange is a bounded call, and after one
- * that hung this object answers TIMEOUT at once.
+ * whether there is quorum.  Every answer is asked for anew, so that none is
+ * older than the call.  corosync's client waits for corosync without limit;
+ * so each exchange is a bounded call, and after one that hung this object
+ * answers TIMEOUT at once.
  */
 #include "config.h"
 #include <unistd.h>
@@ -29,9 +29,7 @@
 #define TOKEN_DEFAULT_MS 3000u /* corosync.conf(5) */
 #define LIST_FILE        "nodes"
 #define LIST_VALID       (10 * QM_S)
-/* A query takes a thread, and libquorum touches a megabyte of its stack. */
-#define WHOLE_VALID (QM_S / 2)
-#define NODES_MAX   4096 /* entries of the node list looked at */
+#define NODES_MAX        4096 /* entries of the node list looked at */
 
 /* Who is there: read from cmap in one go. */
 typedef struct {
@@ -53,7 +51,6 @@ struct qm_cluster {
     node_list *list;        /* counted */
     membership *membership; /* counted */
     GArray *remembered;     /* uint32_t; NULL: nobody */
-    int64_t whole_until;    /* they are taken to be members until then */
     bool hung;              /* a call missed its deadline */
 };
 
@@ -542,12 +539,9 @@ qm__cluster_still_whole(qm_cluster *c, GError **error)
 {
     g_autofree char *lost = NULL;
 
-    if (!qm__passed(c->whole_until))
-        return true;
     if (!refresh_members(c, qm__deadline_in(CALL_LIMIT), error))
         return false;
     lost = what_is_lost(c);
-    c->whole_until = lost == NULL ? qm__deadline_in(WHOLE_VALID) : 0;
     if (lost == NULL)
         return true;
     return qm__fail(error, QM_ERROR_CANCELLED,

@@ -39,8 +39,7 @@ bool qm__cluster_is_member(qm_cluster *c, uint32_t node_id, bool *ret_member,
 /* Keeps in mind who is a member now. */
 bool qm__cluster_remember(qm_cluster *c, GError **error);
 /* The whole cluster waits for a move to end before it recovers what was lost.
- * CANCELLED: one of those is no member any more, or quorum is lost.  True may
- * be half a second old. */
+ * CANCELLED: one of those is no member any more, or quorum is lost. */
 bool qm__cluster_still_whole(qm_cluster *c, GError **error);
 /* Token + consensus + margin, µs: how long membership may lag. */
 int64_t qm__cluster_lag(qm_cluster *c);
