@@ -26,7 +26,7 @@ reads_same() { # FILE COMMAND...; with VARIABLE in its environment
 }
 
 stored_xml() { # XPATH
-    xmllint --xpath "$1" "$SEEN/cib.xml"
+    xmllint --xpath "$1" "$SEEN/upgraded.xml"
 }
 
 vms() { # SUFFIX
@@ -43,8 +43,11 @@ unpack() { # FIXTURE
     [[ ! -e $SEEN/../rados-export ]] || vault_objects import "$SEEN/../rados-export"
 }
 
-# Without the nodes, the fence device and the backup schedule, which would be overdue.
+# Without the nodes, the fence device and the backup schedule, which would be overdue.  A newer
+# Pacemaker converts the CIB first, as in its own upgrade.
 configure_as_stored() {
+    cp "$SEEN/cib.xml" "$SEEN/upgraded.xml"
+    CIB_file=$SEEN/upgraded.xml cibadmin --upgrade --force
     on n1 cibadmin --delete-all --force --xpath "//constraints/* | //resources/primitive[@provider='quickmig'] | $POOLS"
     on n1 cibadmin --modify --allow-create --scope configuration --xml-pipe <<XML
 <configuration><crm_config>$(stored_xml "$POOLS" 2>/dev/null || :)</crm_config>
