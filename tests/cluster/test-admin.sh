@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# extended
+# all: it takes six minutes; cluster/chaos and the tests of each command are shorter
 # timeout: 1200
 #
 # A short form of tests/admin/run (doc/internals/admin-test.md): two written rounds,

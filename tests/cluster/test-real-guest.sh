@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# extended
+# all: it builds and boots a Debian guest; the lab's guest checks memory and disks, too
 # timeout: 1500
 #
 # A Debian guest with systemd, ext4, qemu-guest-agent and PostgreSQL, as virt-install

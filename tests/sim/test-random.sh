@@ -6,6 +6,8 @@
 #
 # Random histories from fixed seeds.
 set -eu
-for seed in 21 10651; do
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+for seed in 21 $(with_all echo 10651); do
     "$(dirname "$0")/run" random --seed "$seed" --no-shrink --jobs 1
 done

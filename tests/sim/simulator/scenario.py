@@ -20,6 +20,7 @@ class Scenario:
     name: str
     violation: str = None       # with which it must fail
     steps: list = dataclasses.field(default_factory=list)
+    long: bool = False          # tests/run needs --all for it
 
 
 def read(path):
@@ -40,6 +41,8 @@ def read(path):
             steps[-1].code = int(rest)
         elif mark == "sweep":
             steps[-1].sweep = rest.split()
+        elif mark == "long":
+            scenarios[-1].long = True
         elif mark == "violates":
             scenarios[-1].violation = rest
         else:
