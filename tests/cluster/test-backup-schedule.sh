@@ -67,6 +67,7 @@ isolation() {
     omits quickmig-restore on n1 ls /var/tmp || die "files are left"
     prints 'rehearsed restore has failed' on n2 quickmig doctor || die "doctor is silent"
     refuses 0 'web failed a rehearsed restore' on n1 quickmig events
+    follow n2 backups
 }
 
 # Its node fails before the start, and is fenced only after it.

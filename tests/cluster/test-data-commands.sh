@@ -48,6 +48,8 @@ reports() {
     on n2 quickmig status --json | jq -e '.vms[0].backup | .time and .error == null' ||
         die "the failure stays"
     eventually "no metric" prints 'backup_timestamp_seconds.resource="web". [1-9]' on n2 cat "$METRICS"
+    refuses 3 'cannot create' on n2 quickmig backup web /no/such/directory
+    follow n2 backups
 }
 
 damaged_backup() {
