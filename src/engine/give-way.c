@@ -19,6 +19,7 @@
 #define INTERVAL      (3 * QM_S)
 #define INTERVAL_MAX  (8 * QM_S)
 #define QUERY_TIME    (5 * QM_S)
+#define LIBVIRT_TIME  (2 * QM_S) /* the watchdog asks again before it acts */
 #define QUERY_SHARE   20         /* one part in so many of the action's time */
 #define MEMBERS_EVERY (QM_S / 2) /* libquorum touches a megabyte of stack */
 #define TIMES_MAX     3
@@ -26,6 +27,7 @@
 
 /* What the action's own checks tell its watchdog. */
 static _Atomic int64_t checked_at, clear_until;
+static _Atomic bool makes_room;
 
 /* Updates e->job.failover, if that is due.  An action that is @silent is not
  * making room for the failed node's VMs, and also delays their starts. */
@@ -55,17 +57,31 @@ qm__engine_no_failover(qm_engine *e, GError **error)
 {
     query(e, false);
     checked_at = qm__now();
-    clear_until = e->job.failover == NULL ? e->job.next_query : 0;
+    makes_room = e->job.makes_room;
+    clear_until =
+        e->job.failover == NULL && !makes_room ? e->job.next_query : 0;
     return e->job.failover == NULL ||
            qm__fail(error, QM_ERROR_CANCELLED, "%s", e->job.failover->message);
 }
 
 bool
+qm__engine_reaches_libvirt(const qm_engine *e, int64_t deadline)
+{
+    static const uint8_t none[QM_UUID_LEN];
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(e->params.hypervisor, none, deadline, &vm, NULL);
+}
+
+/* A copy goes on while libvirt hangs, but cannot end, and so makes no room. */
+bool
 qm__watchdog_no_failover(qm_engine *e, GError **error)
 {
     if (!qm__passed(clear_until))
         return true;
-    query(e, qm__passed(checked_at + INTERVAL));
+    query(e, qm__passed(checked_at + INTERVAL) ||
+                 (makes_room && !qm__engine_reaches_libvirt(
+                                    e, qm__deadline_in(LIBVIRT_TIME))));
     return e->job.failover == NULL ||
            qm__fail(error, (qm_error_code) e->job.failover->code, "%s",
                     e->job.failover->message);

@@ -50,4 +50,7 @@ bool qm__engine_is_repeatable(qm_engine *e);
 /* Counts, or a VM that keeps crashing would prevent the action for good. */
 bool qm__may_give_way_again(const uint8_t *uuid, uint64_t generation);
 
+/* On a connection of its own. */
+bool qm__engine_reaches_libvirt(const qm_engine *e, int64_t deadline);
+
 #endif

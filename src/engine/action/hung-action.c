@@ -60,11 +60,7 @@ awaits_file_server(const qm_engine *e, GError **why)
 static bool
 awaits_libvirt(const qm_engine *e, GError **why)
 {
-    static const uint8_t none[QM_UUID_LEN];
-    g_autoptr(qm_vm) vm = NULL;
-
-    return !qm__vm_open(e->params.hypervisor, none,
-                        qm__engine_call(e, e->t.end), &vm, NULL) &&
+    return !qm__engine_reaches_libvirt(e, qm__engine_call(e, e->t.end)) &&
            ends_because("libvirt does not answer", why);
 }
 
