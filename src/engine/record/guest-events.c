@@ -16,6 +16,8 @@
 #include "guest-events.h"
 
 #define ARRIVAL_ENTRIES 4               /* SAVING, SAVED, RESTORING, RUNNING */
+#define OUTAGE_ENTRIES  16              /* searched for lost events */
+#define OUTAGE_AGE      G_TIME_SPAN_DAY /* older ones are not reported late */
 #define SHUTTING_DOWN   "shutting-down" /* note: the generation */
 
 /* A direct migration's commit says OFF while the destination has the guest. */
@@ -179,34 +181,62 @@ post_outage(const qm_engine *e, qm_ev_type outage, const char *node,
     (void) qm__ev_log_add(ev, NULL);
 }
 
-/* The node that wrote @off may have failed before it passed the event on. */
+/* The node that wrote @r may have gone down before it passed the event on. */
 static void
-repeat_outage(const qm_engine *e, const qm_record *off)
-{
-    if (g_str_has_suffix(off->cause, mark_of(QM_EV_VM_LOST)))
-        post_outage(e, QM_EV_VM_LOST, off->owner.name, off);
-    if (g_str_has_suffix(off->cause, mark_of(QM_EV_VM_CRASHED)))
-        post_outage(e, QM_EV_VM_CRASHED, off->owner.name, off);
-}
-
-/* The same for the node that booted @running after a failover. */
-static void
-repeat_failover(const qm_engine *e, const qm_record *running)
+repeat_outage(const qm_engine *e, const qm_record *r)
 {
     char node[QM_CAUSE_MAX];
 
-    if (sscanf(running->cause, "booted: owner lost (%[^)])", node) == 1 &&
-        !was_stopped_blind(e->resource, running->generation - 1))
-        post_outage(e, QM_EV_VM_LOST, node, running);
+    if (r->state != QM_STATE_OFF) {
+        if (sscanf(r->cause, "booted: owner lost (%[^)])", node) == 1 &&
+            !was_stopped_blind(e->resource, r->generation - 1))
+            post_outage(e, QM_EV_VM_LOST, node, r);
+    } else if (g_str_has_suffix(r->cause, mark_of(QM_EV_VM_LOST))) {
+        post_outage(e, QM_EV_VM_LOST, r->owner.name, r);
+    } else if (g_str_has_suffix(r->cause, mark_of(QM_EV_VM_CRASHED))) {
+        post_outage(e, QM_EV_VM_CRASHED, r->owner.name, r);
+    }
+}
+
+/* The same for the records before @last.  The owner that an outage has ended is
+ * the node that wrote the entry before it. */
+static void
+repeat_earlier_outages(const qm_engine *e, const qm_record *last)
+{
+    qm_history h, previous;
+
+    if (!qm__vault_history_at(e->vault, last->sequence - 1, &h))
+        return;
+    for (unsigned i = 0;
+         i < OUTAGE_ENTRIES && h.time_us > e->record.time_us - OUTAGE_AGE &&
+         qm__vault_history_at(e->vault, h.sequence - 1, &previous);
+         i++, h = previous) {
+        qm_record r = {
+            .state = h.to, .generation = h.generation, .time_us = h.time_us};
+
+        g_strlcpy(r.owner.name, previous.node, sizeof r.owner.name);
+        g_strlcpy(r.cause, h.cause, sizeof r.cause);
+        repeat_outage(e, &r);
+    }
+}
+
+/* A migration's source is up, and has passed its events on. */
+static bool
+follows_downtime(const qm_engine *e, const qm_record *before, qm_ev_type outage)
+{
+    return outage != QM_EV_UNKNOWN ||
+           (e->scheduled && (before->state == QM_STATE_OFF ||
+                             (before->state == QM_STATE_SAVED &&
+                              qm__same(e->action, "start"))));
 }
 
 void
 qm__engine_record_end(qm_engine *e, const qm_record *before, qm_ev_type outage)
 {
-    if (e->scheduled && before->state == QM_STATE_OFF)
+    if (follows_downtime(e, before, outage)) {
+        repeat_earlier_outages(e, before);
         repeat_outage(e, before);
-    if (outage == QM_EV_VM_LOST && before->state == QM_STATE_RUNNING)
-        repeat_failover(e, before);
+    }
     if (outage == QM_EV_VM_LOST)
         e->start.failed_over =
             has_run(before) &&
