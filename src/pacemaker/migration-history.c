@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "cib.h"
 #include "history-entries.h"
 #include "internal.h"
 #include "migration-history.h"
@@ -142,4 +143,20 @@ qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
                                GError **error)
 {
     return qm__history_remove(cib, is_removable, deadline, error);
+}
+
+bool
+qm__migration_seems_outdated(const char *resource, uint32_t destination,
+                             int64_t deadline)
+{
+    g_autofree char *actions =
+        g_strdup_printf("lrm/lrm_resources/lrm_resource[@id='%s']/lrm_rsc_op",
+                        strchr(resource, '\'') == NULL ? resource : "");
+    g_autofree char *condition = g_strdup_printf(
+        "status/node_state[@id='%u']/%s[@interval='0']/@last-rc-change > "
+        "status/node_state/%s[@operation='migrate_to' and @op-status='-1']"
+        "/@last-rc-change",
+        destination, actions, actions);
+
+    return qm__cib_may_match(condition, deadline);
 }

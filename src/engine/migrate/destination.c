@@ -24,6 +24,7 @@
 #include "engine/firmware/firmware.h"
 #include "hints/pace.h"
 #include "image/stream.h"
+#include "pacemaker/migration-history.h"
 #include "engine/job-record.h"
 #include "engine/record/guest-events.h"
 #include "engine/state/stop-request.h"
@@ -554,19 +555,31 @@ receive_locked(qm_engine *e, const qm_message *offer, GError **error)
     return true;
 }
 
-/* Where nodes share the TPM's directory, the source's guest has to be gone
- * first.  That is no failure, which would end the move: migrate_from restores
- * the VM. */
+/* Why the guest must not run here before migrate_from; NULL: it may.  A guest
+ * that Pacemaker does not know of would lose its power at a shutdown. */
+static const char *
+reason_to_wait(qm_engine *e, const qm_message *offer)
+{
+    if (qm__firmware_is_taken(e))
+        return "its TPM is in use until the source node has stopped it";
+    if (qm__transport_kind(offer->job.direct)->uses_image &&
+        qm__migration_seems_outdated(e->resource, offer->job.target,
+                                     qm__engine_call(e, e->t.work)))
+        return "the source's clock seems to be behind; synchronize the clocks";
+    return NULL;
+}
+
+/* That is no failure, which would end the move: migrate_from restores the VM.
+ */
 static bool
 steps_aside(qm_engine *e, const qm_message *offer)
 {
-    if (!qm__firmware_is_taken(e) || !can_read(e, offer, NULL))
+    const char *reason = reason_to_wait(e, offer);
+
+    if (reason == NULL || !can_read(e, offer, NULL))
         return false;
-    qm__hints_phase(e->migration.hints, QM_PHASE_PREPARE,
-                    "its TPM is in use until the source node has stopped it");
-    qm__engine_report(e, "receive",
-                      "left to migrate_from: this node shares the directory of "
-                      "its TPM, which is in use");
+    qm__hints_phase(e->migration.hints, QM_PHASE_PREPARE, reason);
+    qm__engine_report(e, "receive", "left to migrate_from: %s", reason);
     return true;
 }
 
