@@ -24,7 +24,6 @@
 #include "engine/firmware/firmware.h"
 #include "hints/pace.h"
 #include "image/stream.h"
-#include "pacemaker/migration-history.h"
 #include "engine/job-record.h"
 #include "engine/record/guest-events.h"
 #include "engine/state/stop-request.h"
@@ -555,26 +554,12 @@ receive_locked(qm_engine *e, const qm_message *offer, GError **error)
     return true;
 }
 
-/* Why the guest must not run here before migrate_from; NULL: it may.  A guest
- * that Pacemaker does not know of would lose its power at a shutdown. */
-static const char *
-reason_to_wait(qm_engine *e, const qm_message *offer)
-{
-    if (qm__firmware_is_taken(e))
-        return "its TPM is in use until the source node has stopped it";
-    if (qm__transport_kind(offer->job.direct)->uses_image &&
-        qm__migration_seems_outdated(e->resource, offer->job.target,
-                                     qm__engine_call(e, e->t.work)))
-        return "the source's clock seems to be behind; synchronize the clocks";
-    return NULL;
-}
-
 /* That is no failure, which would end the move: migrate_from restores the VM.
  */
 static bool
 steps_aside(qm_engine *e, const qm_message *offer)
 {
-    const char *reason = reason_to_wait(e, offer);
+    const char *reason = qm__receive_reason_to_wait(e, offer);
 
     if (reason == NULL || !can_read(e, offer, NULL))
         return false;
