@@ -148,7 +148,6 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/dead-worker.c \
 	src/engine/migrate/dead-worker.h \
 	src/engine/migrate/destination.c \
-	src/engine/migrate/early-restore.c \
 	src/engine/migrate/direct/direct-destination.c \
 	src/engine/migrate/direct/direct-source.c \
 	src/engine/migrate/direct/switchover.c \

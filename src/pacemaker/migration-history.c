@@ -7,6 +7,7 @@
  * destination will be probed.  So Pacemaker learns nothing from it any more.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <string.h>
 #include "cib.h"
 #include "history-entries.h"
@@ -147,16 +148,12 @@ qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
 
 bool
 qm__migration_seems_outdated(const char *resource, uint32_t destination,
-                             int64_t deadline)
+                             int64_t began_us, int64_t deadline)
 {
-    g_autofree char *actions =
-        g_strdup_printf("lrm/lrm_resources/lrm_resource[@id='%s']/lrm_rsc_op",
-                        strchr(resource, '\'') == NULL ? resource : "");
-    g_autofree char *condition = g_strdup_printf(
-        "status/node_state[@id='%u']/%s[@interval='0']/@last-rc-change > "
-        "status/node_state/%s[@operation='migrate_to' and @op-status='-1']"
-        "/@last-rc-change",
-        destination, actions, actions);
+    g_autofree char *none_is_newer = g_strdup_printf(
+        "not(status/node_state[@id='%u']/lrm/*/lrm_resource[@id='%s']/"
+        "lrm_rsc_op[@interval='0' and @last-rc-change > %" PRId64 "])",
+        destination, resource, began_us / G_USEC_PER_SEC);
 
-    return qm__cib_may_match(condition, deadline);
+    return !qm__cib_may_match(none_is_newer, deadline);
 }

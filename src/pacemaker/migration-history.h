@@ -29,10 +29,10 @@ void qm__finished_migrations_drop(const qm_cib *cib, qm_draft *d);
 /* The same in the cluster's CIB.  That aborts the transition in progress. */
 bool qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
                                     GError **error);
-/* Is one of the VM's past actions on that node dated after its pending
- * migrate_to, or is that unknown?  If the transition is then aborted, Pacemaker
- * does not stop the VM on that node. */
+/* Is one of the VM's actions on @destination dated after a migrate_to that
+ * began at @began_us?  If the transition is aborted, Pacemaker then does not
+ * stop the VM on that node.  False also if it is unknown. */
 bool qm__migration_seems_outdated(const char *resource, uint32_t destination,
-                                  int64_t deadline);
+                                  int64_t began_us, int64_t deadline);
 
 #endif

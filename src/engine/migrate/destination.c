@@ -554,17 +554,19 @@ receive_locked(qm_engine *e, const qm_message *offer, GError **error)
     return true;
 }
 
-/* That is no failure, which would end the move: migrate_from restores the VM.
- */
+/* Where nodes share the TPM's directory, the source's guest has to be gone
+ * first.  That is no failure, which would end the move: migrate_from restores
+ * the VM. */
 static bool
 steps_aside(qm_engine *e, const qm_message *offer)
 {
-    const char *reason = qm__receive_reason_to_wait(e, offer);
-
-    if (reason == NULL || !can_read(e, offer, NULL))
+    if (!qm__firmware_is_taken(e) || !can_read(e, offer, NULL))
         return false;
-    qm__hints_phase(e->migration.hints, QM_PHASE_PREPARE, reason);
-    qm__engine_report(e, "receive", "left to migrate_from: %s", reason);
+    qm__hints_phase(e->migration.hints, QM_PHASE_PREPARE,
+                    "its TPM is in use until the source node has stopped it");
+    qm__engine_report(e, "receive",
+                      "left to migrate_from: this node shares the directory of "
+                      "its TPM, which is in use");
     return true;
 }
 

@@ -91,9 +91,6 @@ void qm__receive_let_source_finish(qm_engine *e);
  * less than polling the record.  true: the vault is acquired. */
 bool qm__receive_await_unlock(qm_engine *e, qm_right_fn right);
 
-/* early-restore.c: why the restore is left to migrate_from; NULL: it is not. */
-const char *qm__receive_reason_to_wait(qm_engine *e, const qm_message *offer);
-
 /* direct/direct-destination.c */
 bool qm__receive_direct(qm_engine *e, const qm_message *offer, GError **error);
 

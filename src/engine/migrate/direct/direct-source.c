@@ -533,7 +533,7 @@ target_accepts(qm_engine *e, GError **error)
     if (target != NULL && target->direct && target->phase == QM_PHASE_READY)
         return true;
     return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s",
-                    target == NULL ? "its quickmigd does not answer"
+                    target == NULL ? "no worker there awaits the guest"
                     : qm__job_steps_aside(target) ? target->text
                                                   : "it is not ready");
 }
