@@ -91,7 +91,8 @@ qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
     g_autoptr(qm_cib) cib = NULL;
     const char *stalled;
 
-    if (!(qm__node_left_lately() || qm__cib_may_match(TROUBLE, deadline)) ||
+    if (!(qm__node_left_lately() ||
+          qm__cib_may_match(TROUBLE " or " UNPROBED, deadline)) ||
         !load_recovering(deadline, &status))
         return true;
     /* Pacemaker ignores the request of a node that is shutting down. */
@@ -163,17 +164,21 @@ qm__is_unprobed(const qm_node_state *n)
 }
 
 bool
-qm__node_awaits_probes(int64_t deadline)
+qm__any_is_unprobed(const qm_cib *cib)
 {
-    g_autoptr(qm_cib) cib = NULL;
-
-    if (!qm__cib_may_match(UNPROBED, deadline) ||
-        !qm__cib_load(deadline, &cib, NULL))
-        return false;
     QM_EACH (n, cib->states)
         if (qm__is_unprobed(n))
             return true;
     return false;
+}
+
+bool
+qm__node_awaits_probes(int64_t deadline)
+{
+    g_autoptr(qm_cib) cib = NULL;
+
+    return qm__cib_may_match(UNPROBED, deadline) &&
+           qm__cib_load(deadline, &cib, NULL) && qm__any_is_unprobed(cib);
 }
 
 bool

@@ -27,6 +27,7 @@ qm__cluster_is_recovered(const char *own, int64_t deadline, GError **error);
 
 /* Has it joined, while Pacemaker has run nothing on it yet?  Pure. */
 bool qm__is_unprobed(const qm_node_state *n);
+bool qm__any_is_unprobed(const qm_cib *cib);
 /* Is there such a node? */
 bool qm__node_awaits_probes(int64_t deadline);
 

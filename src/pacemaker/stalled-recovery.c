@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The scheduler is asked only shortly after a failure, so that a VM that cannot
- * start does not interrupt the others at each retry.
+ * The scheduler is asked only shortly after a failure, or while a node that has
+ * joined awaits its probes, so that a VM that cannot start does not interrupt
+ * the others at each retry.
  */
 #include "config.h"
 #include "base/each.h"
@@ -94,7 +95,8 @@ qm__stalled_recovery(const qm_status *status, const char *own, int64_t deadline)
         return NULL;
     related = qm__related_read(cib);
     QM_EACH_IN (const char, id, waiting) {
-        if (!(fenced || crashed_since(cib, id, since)) ||
+        if (!(fenced || qm__any_is_unprobed(cib) ||
+              crashed_since(cib, id, since)) ||
             (own != NULL && qm__related(related, own, id)))
             continue;
         if (s == NULL && !simulate_without_evictions(cib, status, &s))

@@ -9,9 +9,10 @@
  */
 #include "failover.h"
 
-/* The ID of a VM that has crashed or lost its node lately, and that Pacemaker
- * could start without stopping or moving any other; it belongs to @status.
- * NULL: there is none apart from those tied to @own, or that is unknown. */
+/* The ID of a VM that is down after a crash, a fencing or a node's join, and
+ * that Pacemaker could start without stopping or moving any other; it is in
+ * @status. NULL: there is none apart from those tied to @own, or that is
+ * unknown. */
 const char *qm__stalled_recovery(const qm_status *status, const char *own,
                                  int64_t deadline);
 /* Does @own leave a node on which a VM is to start that has no room anywhere
