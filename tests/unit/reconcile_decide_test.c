@@ -77,10 +77,10 @@ reboot_is_finished_after_its_stop(void **state)
     qm_node_view node = {.now = T0, .idle = true};
     qm_vm_view vm = {.rebooting = true, .calm = true, .active = true};
 
-    for (int s = 0; s <= 660; s++, node.now += QM_S) {
+    for (int s = 0; s <= 615; s++, node.now += QM_S) {
         vm.active = s < 600;
         decide(&node, &vm, NULL);
-        assert_int_equal(vm.changes, s == 660 ? QM_DO_END_REBOOT : 0);
+        assert_int_equal(vm.changes, s == 615 ? QM_DO_END_REBOOT : 0);
     }
 }
 

@@ -189,9 +189,11 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
     unsigned finish = (vm->abandoned ? QM_DO_FINISH : 0U) |
                       (awaits_reboot_command(vm) ? QM_DO_END_REBOOT : 0U);
     /* Its failover waits for this. */
-    bool urgent = vm->abandoned && vm->wanted && !vm->active;
+    bool urgent = !vm->active && ((vm->abandoned && vm->wanted) ||
+                                  (awaits_reboot_command(vm) &&
+                                   age_of(operation, node->now) >= RETRY_SOON));
 
-    if (vm->duplicate || vm->postponed || finish != 0)
+    if (vm->duplicate || vm->postponed || vm->abandoned || vm->rebooting)
         again_in(node, vm->duplicate ? PROBE_S : BUSY_S);
     if (vm->duplicate && !awaits_protect_command(vm, node->now) && node->idle)
         vm->changes |= QM_DO_DEDUPLICATE;
