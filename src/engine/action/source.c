@@ -209,12 +209,10 @@ await_daemon(qm_engine *e, const qm_node *target, GError **error)
 static bool
 would_be_overlooked(const qm_engine *e, const qm_node *target)
 {
-    bool has_vault =
-        qm__transport_kind(e->migration.transport->flag)->uses_image ||
-        (e->params.mode != QM_MODE_DIRECT &&
-         qm_vault_get_info(e->vault)->image_capacity >= e->dom->memory);
+    const qm_transport *t = e->migration.transport;
 
-    return has_vault && e->resource != NULL &&
+    return (t->has_fallback == NULL || t->has_fallback(e)) &&
+           e->resource != NULL &&
            qm__migration_seems_outdated(e->resource, target->id,
                                         g_get_real_time() -
                                             (qm__now() - e->began),

@@ -539,6 +539,13 @@ target_accepts(qm_engine *e, GError **error)
 }
 
 static bool
+has_fallback(const qm_engine *e)
+{
+    return e->params.mode != QM_MODE_DIRECT &&
+           qm_vault_get_info(e->vault)->image_capacity >= e->dom->memory;
+}
+
+static bool
 may_fall_back(qm_engine *e, const qm_node *target, GError **why)
 {
     g_prefix_error(why, "direct migration to %s: ", target->name);
@@ -556,6 +563,7 @@ const qm_transport qm__transport_direct = {
     .flag = true,
     .first_pause_ms = FIRST_PAUSE_MS,
     .fallback = &qm__transport_vault,
+    .has_fallback = has_fallback,
     .may_fall_back = may_fall_back,
     .accepted = target_accepts,
     .choose = choose,
