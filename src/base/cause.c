@@ -22,6 +22,7 @@ static const struct {
     [QM_CAUSE_STOPPING] = {"saving state for a stop", false},
     [QM_CAUSE_GIVES_WAY] = {"it gives way", true},
     [QM_CAUSE_ENDED] = {"guest had ended", false},
+    [QM_CAUSE_CRASHED] = {"it crashed while shutting down", false},
 };
 
 const char *

@@ -22,6 +22,7 @@ typedef enum {
     QM_CAUSE_STOPPING,       /* a save that is not part of a migration */
     QM_CAUSE_GIVES_WAY,      /* a stop is postponed for a failover */
     QM_CAUSE_ENDED,          /* the domain was found gone */
+    QM_CAUSE_CRASHED,        /* during a shutdown that was asked for */
 } qm_cause;
 
 /* In the cause of a commit, before the percentage. */

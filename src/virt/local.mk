@@ -51,6 +51,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/throttle-plan.h \
 	src/virt/throttle.c \
 	src/virt/throttle.h \
+	src/virt/virt-ending.c \
+	src/virt/virt-ending.h \
 	src/virt/virt-migrate.c \
 	src/virt/virt-migrate.h \
 	src/virt/virt-open.c \

@@ -5,9 +5,11 @@
  * installs its updates first must not lose its power in the middle.
  */
 #include "config.h"
+#include "base/cause.h"
 #include "base/fail.h"
 #include "stop-steps.h"
 #include "virt/agent-reply.h"
+#include "virt/virt-ending.h"
 #include "virt/vm-states.h"
 #include "engine/give-way.h"
 #include "engine/outage/share-outage.h"
@@ -15,9 +17,10 @@
 #include "engine/state/stop-request.h"
 #include "engine/definition/hotplug/disk-move.h"
 
-#define HUNG_TIME  (60 * QM_S) /* for a guest that does not answer any more */
-#define AGENT_TIME QM_S
-#define AGAIN      QM_S /* after libvirt has failed */
+#define HUNG_TIME   (60 * QM_S) /* for a guest that does not answer any more */
+#define AGENT_TIME  QM_S
+#define LISTEN_TIME QM_S
+#define AGAIN       QM_S /* after libvirt has failed */
 
 typedef struct {
     const qm_stopping *stop;
@@ -154,10 +157,13 @@ qm__stop_shut_down(qm_stopping *s, GError **error)
     if (first) /* a stop that hangs is postponed from outside */
         qm__engine_expect_shutdown(e);
     e->t.end = e->t.fallback; /* no call may take the time of a power-off */
+    qm__ending_listen(e->params.hypervisor, s->vm.uuid,
+                      MIN(e->t.end, qm__deadline_in(LISTEN_TIME)));
     if ((held ? open_gates(e, error) : qm__stop_lock(s, error)) &&
         ask(&w, held, time_limit(e, failed, by_default), error))
-        s->ended = failed ? "the guest shut down: it failed its health checks"
-                          : "the guest shut down";
+        s->ended = qm__ending_was_crash() ? qm__cause_text(QM_CAUSE_CRASHED)
+                   : failed ? "the guest shut down: it failed its health checks"
+                            : "the guest shut down";
     e->t.end = end;
     /* A fallback is reported as such, unless it ends after this action. */
     if (held && !first && s->ended == NULL && e->job.postponed)

@@ -140,6 +140,8 @@ outage_of(qm_engine *e, const qm_record *before, const qm_decision *d)
         qm_lifecycle_owner(before, qm__cluster_self(e->cluster), false) !=
             QM_OWNER_SELF)
         return QM_EV_VM_LOST;
+    if (qm__cause_of_record(d->next.cause) == QM_CAUSE_CRASHED)
+        return QM_EV_VM_CRASHED;
     /* A start in the background finds the record of its first attempt. */
     return (boot ? e->job.kind == QM_JOB_QUEUED_START : was_wanted(e))
                ? QM_EV_UNKNOWN

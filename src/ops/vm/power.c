@@ -83,12 +83,18 @@ look_elsewhere(qm_power *p)
 static void
 warn_if_forced(const qm_power *p)
 {
-    if (p->known && p->record.state == QM_STATE_OFF &&
-        qm__cause_of_record(p->record.cause) == QM_CAUSE_POWERED_OFF)
+    qm_cause cause = p->known && p->record.state == QM_STATE_OFF
+                         ? qm__cause_of_record(p->record.cause)
+                         : QM_CAUSE_OTHER;
+
+    if (cause == QM_CAUSE_POWERED_OFF)
         qm__op_warn(
             p->ctx,
             "%s: the guest did not shut down in time, and was switched off",
             p->name);
+    if (cause == QM_CAUSE_CRASHED)
+        qm__op_warn(p->ctx, "%s: %s, so its file systems may not be clean",
+                    p->name, qm__cause_text(cause));
 }
 
 /* --- start --------------------------------------------------------------- */
