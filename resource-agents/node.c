@@ -249,6 +249,10 @@ monitor_or_probe(void)
         qm__warning("quickmigd has died; starting it, because %s waits for it",
                     waiter);
         code = start();
+    } else if (qm__daemon_may_be_blocked(qm__deadline_in(PROBE_TIME))) {
+        qm__warning("quickmigd has died; starting it, because Pacemaker cannot "
+                    "while a VM is unmanaged");
+        code = start();
     }
     return code;
 }

@@ -133,6 +133,15 @@ qm__daemon_awaited_by(void)
                                     : NULL;
 }
 
+bool
+qm__daemon_may_be_blocked(int64_t deadline)
+{
+    return qm__cib_may_match("configuration/resources//meta_attributes/nvpair["
+                             "(@name='is-managed' and @value!='true') or "
+                             "(@name='maintenance' and @value!='false')]",
+                             deadline);
+}
+
 static bool
 awaits_start(const qm_status_rsc *r)
 {

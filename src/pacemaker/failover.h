@@ -20,6 +20,9 @@ bool qm__node_left_lately(void);
 /* What cannot wait until Pacemaker restarts a quickmigd that has died here;
  * NULL: nothing.  This does not query Pacemaker either. */
 const char *qm__daemon_awaited_by(void);
+/* quickmigd stops after the VMs, so Pacemaker never restarts it while one of
+ * them is unmanaged. */
+bool qm__daemon_may_be_blocked(int64_t deadline);
 /* BUSY: a node has left lately, and a VM that no constraint ties to @own
  * is not being started yet. */
 bool
