@@ -35,9 +35,10 @@ is_failed_boot(const qm_engine *e, const qm_record *before,
 {
     g_autofree char *unfinished = qm__marker_get(qm__engine_uuid(e));
 
-    return d->next.state == QM_STATE_OFF && qm__same(unfinished, "start") &&
-           (qm__cause_of_record(before->cause) == QM_CAUSE_BOOTED ||
-            qm__cause_of_record(d->next.cause) == QM_CAUSE_BOOT_FAILED);
+    return d->next.state == QM_STATE_OFF &&
+           (qm__cause_of_record(d->next.cause) == QM_CAUSE_BOOT_FAILED ||
+            (qm__same(unfinished, "start") &&
+             qm__cause_of_record(before->cause) == QM_CAUSE_BOOTED));
 }
 
 static bool
