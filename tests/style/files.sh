@@ -28,7 +28,7 @@ need() {
 
 # A commit whose files have all passed the slow static checks.  It may advance to any
 # commit that has passed; --all also finds what a change causes in other files.
-CHECKED=05583599
+CHECKED=07aae15e
 
 # Filters paths: without --all, those that are unchanged since then are left out.
 unchecked() {
