@@ -85,7 +85,7 @@ const char *
 qm__stalled_recovery(const qm_status *status, const char *own, int64_t deadline)
 {
     int64_t since = g_get_real_time() - QM_RECOVERY_LASTS;
-    bool fenced = qm__any_fenced_since(status, since);
+    bool nodes_changed;
     g_autoptr(GPtrArray) waiting = list_waiting(status);
     g_autoptr(qm_related) related = NULL;
     g_autoptr(qm_simulation) s = NULL;
@@ -93,10 +93,11 @@ qm__stalled_recovery(const qm_status *status, const char *own, int64_t deadline)
 
     if (waiting->len == 0 || !qm__cib_snapshot(deadline, &cib, NULL))
         return NULL;
+    nodes_changed =
+        qm__any_fenced_since(status, since) || qm__any_is_unprobed(cib);
     related = qm__related_read(cib);
     QM_EACH_IN (const char, id, waiting) {
-        if (!(fenced || qm__any_is_unprobed(cib) ||
-              crashed_since(cib, id, since)) ||
+        if (!(nodes_changed || crashed_since(cib, id, since)) ||
             (own != NULL && qm__related(related, own, id)))
             continue;
         if (s == NULL && !simulate_without_evictions(cib, status, &s))

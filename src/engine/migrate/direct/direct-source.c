@@ -248,13 +248,11 @@ channels(const qm_engine *e)
     return e->params.migration_channels > 1 ? e->params.migration_channels : 0;
 }
 
-/* Otherwise even an unlikely migration is tried: zero pages are not sent. */
 static bool
-can_use_vault(const qm_engine *e)
+can_use_vault(const qm_engine *e, uint64_t bytes)
 {
     return e->params.mode != QM_MODE_DIRECT &&
-           qm_vault_get_info(e->vault)->image_capacity >=
-               e->migration.link->resident;
+           qm_vault_get_info(e->vault)->image_capacity >= bytes;
 }
 
 static bool
@@ -282,7 +280,9 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         .leaves_early = true,
         .source_here = qm__uri_is_local(e->params.hypervisor),
     };
-    if (can_use_vault(e) &&
+    /* Otherwise even an unlikely migration is tried: zero pages are not sent.
+     */
+    if (can_use_vault(e, link->resident) &&
         !qm__virt_migration_may_send(&link->options, link->resident, error))
         return false;
     qm__engine_report(e, "mode", "direct%s%s%s%s", wires[link->wire].label,
@@ -541,8 +541,7 @@ target_accepts(qm_engine *e, GError **error)
 static bool
 has_fallback(const qm_engine *e)
 {
-    return e->params.mode != QM_MODE_DIRECT &&
-           qm_vault_get_info(e->vault)->image_capacity >= e->dom->memory;
+    return can_use_vault(e, e->dom->memory);
 }
 
 static bool
