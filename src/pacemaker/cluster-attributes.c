@@ -10,6 +10,8 @@
  *
  *   quickmig-boot           transient (attrd): BOOT@TIME, in hex and in µs of
  *                           that node's wall clock.  Vanishes with the node.
+ *   quickmig-ended-boots    permanent (CIB): the IDs of its last boots before
+ *                           this one.  They prove a reboot after it has left.
  *   quickmig-released-UUID  permanent (CIB): the generation whose VM this
  *                           node has stopped for good.  Must outlive the
  *                           node's leaving, and must be known everywhere when
@@ -41,6 +43,7 @@
 #include "base/xml-walk.h"
 
 #define ATTRIBUTE_RELEASED "quickmig-released-"
+#define ATTRIBUTE_ENDED    "quickmig-ended-boots"
 #define ATTRIBUTE_MODE     "quickmig-mode-"
 #define ATTRIBUTE_SECRET   "quickmig-secret-"
 #define ATTRIBUTE_FAILURE  "quickmig-failure-"
@@ -225,6 +228,28 @@ qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
     return true;
 }
 
+bool
+qm__attribute_boot_has_ended(const qm_cib *nodes, const char *node,
+                             const uint8_t *boot)
+{
+    const char *ended = qm__cib_permanent(nodes, node, ATTRIBUTE_ENDED);
+
+    return ended != NULL && strstr(ended, QM_UUID_TEXT(boot)) != NULL;
+}
+
+static bool
+publish_ended_boots(const qm_cib *cib, const qm_node *self, int64_t deadline,
+                    GError **error)
+{
+    g_autofree char *ended = qm__identity_ended_boots(self->boot);
+
+    return ended == NULL ||
+           qm__same(qm__cib_permanent(cib, self->name, ATTRIBUTE_ENDED),
+                    ended) ||
+           qm__node_set_attribute(self->name, ATTRIBUTE_ENDED, ended, deadline,
+                                  error);
+}
+
 /* Only a reporter sees a node leave cleanly, which ends its sbd.  quickmigd's
  * resource starts one the same way. */
 static void
@@ -264,6 +289,7 @@ qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
     if (!qm__node_key_refresh(self->name, true, deadline, error) ||
         !qm__cib_load_without_vms(deadline, &cib, error) ||
         !qm__watchdog_publish(cib, self->name, deadline, error) ||
+        !publish_ended_boots(cib, self, deadline, error) ||
         (qm__doubt_of(cib, self->name).flaw != QM_WATCHDOG_SOUND &&
          !qm__doubt_publish(self->name, (qm_doubt){0}, deadline, error)) ||
         !run_tool(argv, "publish this node's boot ID", deadline, NULL, error))

@@ -8,7 +8,8 @@
  * - Fenced: verdict.c.  A member in that boot lives, whatever the verdict is,
  *   and sbd does not reset a member on which Pacemaker was stopped.
  * - Rebooted: a member has published another boot.  A node publishes its boot
- *   before its first start, and the attribute leaves with the node.
+ *   before its first start, and the attribute leaves with the node.  Its list
+ *   of the boots that have ended stays.
  * - Released: the owner's own word for exactly this generation; generations
  *   are not used twice.  It holds whether it is a member or has left.
  * - Proofs go by the name in the record, never by the node ID alone, which
@@ -46,7 +47,7 @@ qm__gone_decide(const qm_record *record, const qm_seen *seen)
         return QM_GONE_FENCED;
     if (seen->released != 0 && seen->released == record->generation)
         return QM_GONE_RELEASED;
-    if (seen->boot_known && !same &&
+    if ((seen->boot_known || seen->boot_ended) && !same &&
         memcmp(record->owner.boot, unknown, QM_UUID_LEN) != 0)
         return QM_GONE_REBOOTED;
     return QM_GONE_NO;
@@ -84,6 +85,8 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
     seen->verdict = q->verdict;
     seen->fencing = q->pending || qm__verdict_delay(&q->verdict, seen->now) > 0;
     seen->removed = q->removed;
+    seen->boot_ended =
+        qm__attribute_boot_has_ended(q->cib, q->node, record->owner.boot);
     seen->released = qm__attribute_released(q->cib, q->node, vm_uuid);
     return true;
 }

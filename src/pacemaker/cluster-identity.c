@@ -10,11 +10,13 @@
 #include "config.h"
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/uuid-text.h"
 #include "internal.h"
 
-#define BOOTS_KEPT 32
+#define BOOTS_KEPT      32
+#define BOOTS_PUBLISHED 3
 
 static char *
 boots_path(void)
@@ -49,6 +51,24 @@ record_boot(const uint8_t *boot)
                                             G_FILE_SET_CONTENTS_DURABLE,
                                         0600, NULL);
     return boots;
+}
+
+/* A VM's record can still name one of the last few. */
+char *
+qm__identity_ended_boots(const uint8_t *boot)
+{
+    g_autofree char *boots = record_boot(boot);
+    g_auto(GStrv) ids = g_strsplit(boots, "\n", -1);
+    g_autoptr(GStrvBuilder) ended = g_strv_builder_new();
+    g_auto(GStrv) list = NULL;
+    unsigned count = 0;
+
+    QM_EACH_STRING (id, ids)
+        if (g_uuid_string_is_valid(id) && !is_listed(id, boot) &&
+            count++ < BOOTS_PUBLISHED)
+            g_strv_builder_add(ended, id);
+    list = g_strv_builder_end(ended);
+    return count > 0 ? g_strjoinv(" ", list) : NULL;
 }
 
 bool

@@ -24,6 +24,7 @@ typedef struct {
     qm_verdict verdict; /* on the record's boot */
     int64_t now;        /* monotonic µs */
     uint64_t released;  /* generation it says it let go of; 0: none */
+    bool boot_ended;    /* it has said so of the record's boot */
     bool boot_known;    /* it is a member, and has published its boot: */
     uint8_t boot[QM_UUID_LEN];
 } qm_seen;
@@ -32,7 +33,7 @@ typedef enum {
     QM_GONE_NO,       /* not surely */
     QM_GONE_FENCED,   /* in the record's boot */
     QM_GONE_RELEASED, /* it said so itself, for this generation */
-    QM_GONE_REBOOTED  /* it is there, but in another boot */
+    QM_GONE_REBOOTED  /* it has joined in a later boot */
 } qm_gone;
 
 /* The interlock against double start, pure. */
@@ -42,6 +43,9 @@ qm_gone qm__gone_decide(const qm_record *record, const qm_seen *seen);
  * replace its name and ID?  @nodes: that section of the CIB. */
 bool qm__identity_is_former(const qm_node *owner, const qm_node *self,
                             const qm_cib *nodes);
+/* The IDs of this host's last boots before @boot, separated by spaces; NULL:
+ * none is known.  The caller frees. */
+char *qm__identity_ended_boots(const uint8_t *boot);
 
 /* cib-load.c.  crm_mon's XML; @brief: only nodes and resources. */
 bool
@@ -67,6 +71,9 @@ bool
 qm__attribute_hosts(const char *xml, GHashTable **ret_hosts, GError **error);
 bool qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
                         uint8_t *ret_boot, GError **error);
+/* Has @node published that?  @nodes: that section of the CIB. */
+bool qm__attribute_boot_has_ended(const qm_cib *nodes, const char *node,
+                                  const uint8_t *boot);
 /* @boot as that attribute's value.  The caller frees. */
 char *qm__boot_value(const uint8_t *boot);
 /* The generation that @node has released; 0: none.  @nodes: that section of the

@@ -293,6 +293,8 @@ the_other_proofs(void **state)
         {{.released = 7, BOOT(1)}, QM_GONE_RELEASED},
         {{.released = 6}, QM_GONE_NO},
         {{BOOT(2)}, QM_GONE_REBOOTED},
+        {{.boot_ended = true}, QM_GONE_REBOOTED},
+        {{.boot_ended = true, BOOT(1)}, QM_GONE_NO},
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
