@@ -27,6 +27,7 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "config/param-value.h"
+#include "engine/migrate/overlooked.h"
 #include "pacemaker/failover.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/stop-all.h"
@@ -37,6 +38,7 @@
 #define START_AGAIN (2 * QM_S)
 #define PROBE_TIME  (5 * QM_S)
 #define STOP_TIME   (10 * QM_S)
+#define REPORT_TIME (8 * QM_S)
 
 static const char metadata[] =
     "<?xml version=\"1.0\"?>\n"
@@ -297,6 +299,23 @@ end(const char *pid)
     (void) close(fd);
 }
 
+/* A failed stop would get the node fenced, which saves no guest either. */
+static void
+report_overlooked_guests(void)
+{
+    int64_t until = qm__deadline_in(REPORT_TIME);
+    g_autoptr(GError) why = NULL;
+
+    do {
+        g_clear_error(&why);
+        (void) qm__lift_limits();
+    } while (!qm__overlooked_guests_report(until, &why) &&
+             qm__poll_again(LOOK_MS * QM_MS, until));
+    if (why != NULL)
+        qm__warning("cannot check that Pacemaker knows of each guest here: %s",
+                    why->message);
+}
+
 static int
 stop(void)
 {
@@ -313,6 +332,7 @@ stop(void)
                 end(name);
         (void) poll(NULL, 0, LOOK_MS);
     }
+    report_overlooked_guests();
     if (error == NULL && pid != 0)
         g_set_error(&error, QM_ERROR, QM_ERROR_TIMEOUT,
                     "quickmigd does not stop");

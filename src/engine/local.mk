@@ -153,6 +153,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/direct/switchover.c \
 	src/engine/migrate/direct/switchover.h \
 	src/engine/migrate/hung-disks.c \
+	src/engine/migrate/overlooked.c \
+	src/engine/migrate/overlooked.h \
 	src/engine/migrate/queue-wait.c \
 	src/engine/migrate/queue-wait.h \
 	src/engine/migrate/refusal.c \

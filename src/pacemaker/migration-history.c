@@ -7,7 +7,6 @@
  * destination will be probed.  So Pacemaker learns nothing from it any more.
  */
 #include "config.h"
-#include <inttypes.h>
 #include <string.h>
 #include "cib.h"
 #include "history-entries.h"
@@ -16,6 +15,8 @@
 
 /* A clock may also be set back later, so no entry is kept for long. */
 #define KEPT_S 600
+
+#define NOT_RUNNING 7 /* OCF */
 
 /* The fields of a transition-magic. */
 enum { TRANSITION = 3, DC = 5, FIELDS };
@@ -146,14 +147,26 @@ qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
     return qm__history_remove(cib, is_removable, deadline, error);
 }
 
-bool
-qm__migration_seems_outdated(const char *resource, uint32_t destination,
-                             int64_t began_us, int64_t deadline)
+static bool
+says_stopped(const qm_cib_action *a)
 {
-    g_autofree char *none_is_newer = g_strdup_printf(
-        "not(status/node_state[@id='%u']/lrm/*/lrm_resource[@id='%s']/"
-        "lrm_rsc_op[@interval='0' and @last-rc-change > %" PRId64 "])",
-        destination, resource, began_us / G_USEC_PER_SEC);
+    return a != NULL && (succeeded(a, "stop") ||
+                         (a->status == QM_EXEC_DONE && a->rc == NOT_RUNNING));
+}
 
-    return !qm__cib_may_match(none_is_newer, deadline);
+bool
+qm__arrival_is_overlooked(const qm_cib *cib, const char *resource,
+                          const char *node)
+{
+    const qm_cib_action *last = qm__cib_action(cib, resource, node, "last");
+
+    if (!says_stopped(last))
+        return false;
+    QM_EACH (s, cib->states)
+        QM_EACH (a, s->history)
+            if (is_migration(a) && qm__same(a->resource, resource) &&
+                qm__same(a->migrate_target, node) &&
+                (a->status == QM_EXEC_PENDING || a->time_s >= last->time_s))
+                return false;
+    return true;
 }

@@ -29,10 +29,9 @@ void qm__finished_migrations_drop(const qm_cib *cib, qm_draft *d);
 /* The same in the cluster's CIB.  That aborts the transition in progress. */
 bool qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
                                     GError **error);
-/* Is one of the VM's actions on @destination dated after a migrate_to that
- * began at @began_us?  If the transition is aborted, Pacemaker then does not
- * stop the VM on that node.  False also if it is unknown. */
-bool qm__migration_seems_outdated(const char *resource, uint32_t destination,
-                                  int64_t began_us, int64_t deadline);
+/* Would Pacemaker miss a guest that has migrated to @node?  It ignores a
+ * migrate_to that is dated before the VM's last action there.  Pure. */
+bool qm__arrival_is_overlooked(const qm_cib *cib, const char *resource,
+                               const char *node);
 
 #endif

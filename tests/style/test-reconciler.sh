@@ -22,4 +22,5 @@ resource-agents/ignored-failures.c
 src/engine/action/postpone.c
 src/engine/definition/resource-size.c
 src/engine/firmware/firmware-erase.c
+src/engine/migrate/overlooked.c
 LIST

@@ -25,15 +25,13 @@
 #include "engine/give-way.h"
 #include "engine/guest/health.h"
 #include "engine/migrate/transport.h"
-#include "pacemaker/migration-history.h"
 #include "vault/switchover.h"
 #include "engine/access/file/file-owners.h"
 
-#define DAEMON_AT_MOST  (10 * QM_S) /* for its quickmigd to start */
-#define DAEMON_EVERY    (50 * QM_MS)
-#define LINK_EVERY      (200 * QM_MS)
-#define SMALL_GUEST     (UINT64_C(256) << 20) /* bytes */
-#define CLOCK_IS_BEHIND "the source's clock is behind; synchronize the clocks"
+#define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
+#define DAEMON_EVERY   (50 * QM_MS)
+#define LINK_EVERY     (200 * QM_MS)
+#define SMALL_GUEST    (UINT64_C(256) << 20) /* bytes */
 
 /* Is there anything left to do, or has it been done already? */
 static bool
@@ -202,33 +200,6 @@ await_daemon(qm_engine *e, const qm_node *target, GError **error)
     return waited != QM_WAIT_CANCELLED;
 }
 
-/* A guest that runs on the destination before migrate_from, and that Pacemaker
- * overlooks, loses its power if that node shuts down.  A direct migration that
- * cannot use the vault goes ahead: its failure would cost the memory for sure.
- */
-static bool
-would_be_overlooked(const qm_engine *e, const qm_node *target)
-{
-    const qm_transport *t = e->migration.transport;
-
-    return (t->has_fallback == NULL || t->has_fallback(e)) &&
-           e->resource != NULL &&
-           qm__migration_seems_outdated(e->resource, target->id,
-                                        g_get_real_time() -
-                                            (qm__now() - e->began),
-                                        qm__engine_call(e, e->t.work));
-}
-
-/* Without an offer, the memory stays in the vault until migrate_from. */
-static bool
-leave_to_migrate_from(qm_engine *e, const qm_node *target, const char *why,
-                      GError **error)
-{
-    return qm__engine_target_has_key(e, target, error) &&
-           qm__transport_may_pause(e, why, error) &&
-           qm__hints_check(e->migration.hints, error);
-}
-
 static bool
 invite_target(qm_engine *e, const qm_node *target, GError **error)
 {
@@ -243,13 +214,10 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
                           "no quickmigd on %s: it restores the VM once the "
                           "state is saved completely",
                           target->name);
-        return leave_to_migrate_from(e, target,
-                                     "the destination has no quickmigd", error);
-    }
-    if (would_be_overlooked(e, target)) {
-        qm__engine_report(e, "target", "%s restores the VM later: %s",
-                          target->name, CLOCK_IS_BEHIND);
-        return leave_to_migrate_from(e, target, CLOCK_IS_BEHIND, error);
+        return qm__engine_target_has_key(e, target, error) &&
+               qm__transport_may_pause(e, "the destination has no quickmigd",
+                                       error) &&
+               qm__hints_check(e->migration.hints, error);
     }
     if (!qm__engine_key_mark(e, offer.key_mark, error))
         return false;

@@ -16,8 +16,6 @@ struct qm_transport {
     unsigned first_pause_ms; /* see qm_converge_limits */
     /* What is tried after a failure, if may_fall_back agrees; NULL: nothing. */
     const qm_transport *fallback;
-    /* Is that allowed, and sure to have room?  NULL: this is the vault. */
-    bool (*has_fallback)(const qm_engine *e);
     /* Adds to @why.  False: the failure is final. */
     bool (*may_fall_back)(qm_engine *e, const qm_node *target, GError **why);
     /* Source: has the destination agreed to it?  NULL: it need not.  Else there

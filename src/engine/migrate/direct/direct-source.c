@@ -248,11 +248,13 @@ channels(const qm_engine *e)
     return e->params.migration_channels > 1 ? e->params.migration_channels : 0;
 }
 
+/* Otherwise even an unlikely migration is tried: zero pages are not sent. */
 static bool
-can_use_vault(const qm_engine *e, uint64_t bytes)
+can_use_vault(const qm_engine *e)
 {
     return e->params.mode != QM_MODE_DIRECT &&
-           qm_vault_get_info(e->vault)->image_capacity >= bytes;
+           qm_vault_get_info(e->vault)->image_capacity >=
+               e->migration.link->resident;
 }
 
 static bool
@@ -280,9 +282,7 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         .leaves_early = true,
         .source_here = qm__uri_is_local(e->params.hypervisor),
     };
-    /* Otherwise even an unlikely migration is tried: zero pages are not sent.
-     */
-    if (can_use_vault(e, link->resident) &&
+    if (can_use_vault(e) &&
         !qm__virt_migration_may_send(&link->options, link->resident, error))
         return false;
     qm__engine_report(e, "mode", "direct%s%s%s%s", wires[link->wire].label,
@@ -539,12 +539,6 @@ target_accepts(qm_engine *e, GError **error)
 }
 
 static bool
-has_fallback(const qm_engine *e)
-{
-    return can_use_vault(e, e->dom->memory);
-}
-
-static bool
 may_fall_back(qm_engine *e, const qm_node *target, GError **why)
 {
     g_prefix_error(why, "direct migration to %s: ", target->name);
@@ -562,7 +556,6 @@ const qm_transport qm__transport_direct = {
     .flag = true,
     .first_pause_ms = FIRST_PAUSE_MS,
     .fallback = &qm__transport_vault,
-    .has_fallback = has_fallback,
     .may_fall_back = may_fall_back,
     .accepted = target_accepts,
     .choose = choose,

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A guest runs on its destination before migrate_from.  If the transition is
+ * aborted then, and the source's clock is behind, Pacemaker takes the VM for
+ * stopped here, and would shut this node down under it.
+ *
+ * A node shuts down after quickmigd's stop.  A failure that is reported during
+ * that stop aborts the transition, and the next one stops the VM first.  A
+ * probe would not do: Pacemaker does not wait for one before a shutdown.
+ */
+#include "config.h"
+#include "base/log.h"
+#include "base/runtime.h"
+#include "engine/local.h"
+#include "engine/state/stop-request.h"
+#include "overlooked.h"
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/cluster.h"
+#include "pacemaker/migration-history.h"
+#include "virt/vm.h"
+
+static bool
+report(const char *resource, int64_t deadline, GError **error)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+
+    if (!qm__cluster_open(deadline, &cluster, error) ||
+        !qm__cib_load(deadline, &cib, error))
+        return false;
+    if (!qm__arrival_is_overlooked(cib, resource,
+                                   qm__cluster_self(cluster)->name))
+        return true;
+    qm__warning("%s has migrated to this node, but Pacemaker takes it for "
+                "stopped here: reporting a failure, so that it is saved; "
+                "synchronize the nodes' clocks",
+                resource);
+    return qm__resource_fail(qm__cluster_self(cluster)->name, resource, error);
+}
+
+bool
+qm__overlooked_guests_report(int64_t deadline, GError **error)
+{
+    g_autoptr(GArray) uuids = NULL; /* QM_UUID_LEN bytes each */
+
+    if (!qm__vm_processes(&uuids, error))
+        return false;
+    for (guint i = 0; i < uuids->len; i++) {
+        const uint8_t *uuid = (const uint8_t *) uuids->data + i * QM_UUID_LEN;
+        g_autofree char *arriving = qm__note_read(uuid, QM_NOTE_ARRIVING);
+        g_auto(qm_local) vm = {0};
+
+        if (arriving != NULL && qm__local_find_vm(uuid, &vm) &&
+            vm.resource != NULL && !report(vm.resource, deadline, error))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OVERLOOKED_H
+#define QM_OVERLOOKED_H
+
+#include <stdint.h>
+#include <quickmig/error.h>
+
+/* Makes Pacemaker stop each VM that has migrated to this node without its
+ * knowledge.  Pacemaker is not asked unless a guest awaits its migrate_from. */
+bool qm__overlooked_guests_report(int64_t deadline, GError **error);
+
+#endif
