@@ -367,6 +367,27 @@ clock_behind() {
     shown "owner's clock an hour behind, fenced before: it counts as alive"
 }
 
+# Pacemaker ignores the migrate_to, which seems older than n2's last action.
+destination_leaves() {
+    say "--- n2 shuts down during a migration from n1, whose clock is behind"
+    leave_n1
+    skewed -3600
+    node_daemons_up
+    prepare vm1
+    slow_storage n1
+    on n3 crm_resource --move -r vm1 -N n2 >/dev/null 2>&1 || die "move"
+    lab_wait_until 30 state_in_vault vm1 SAVING n3 || die "no save"
+    lab pacemaker n2 stop
+    lab limit n1 none storage
+    no_domain n2 vm1 || die "Pacemaker has left the guest on n2"
+    on n3 crm_resource --clear -r vm1 >/dev/null 2>&1 || die "clear"
+    vm_same_boot vm1
+    lab pacemaker n2 start
+    cluster_idle
+    shown "source's clock an hour behind, destination shuts down: the guest" \
+        "keeps its memory"
+}
+
 leave_n1() {
     local name
     for name in vm1 vm2; do
@@ -438,7 +459,8 @@ while [[ $# -gt 0 ]]; do
 done
 if [[ ${#CASES[@]} -eq 0 ]]; then
     every=(no_quorum_freeze no_quorum_stop fencing_lies clock_ahead
-        node_freezes_in_save no_power node_freezes owner_stays_off clock_behind)
+        node_freezes_in_save no_power node_freezes owner_stays_off clock_behind
+        destination_leaves)
     CASES=(no_quorum_stop fencing_lies node_freezes_in_save)
     mapfile -t more < <(printf '%s\n' "${every[@]}" "${CASES[@]}" | sort | uniq -u)
     ! wants_all "${more[@]}" || CASES=("${every[@]}")
