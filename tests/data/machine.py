@@ -192,6 +192,18 @@ class Machine:
                         "--json", unless=unless)
         return out and json.loads(out)
 
+    def follow(self, text, answer=""):
+        """Pastes the fix of doctor's finding with that text."""
+        def fixes():
+            report = json.loads(self.lab.attempt(
+                "n1", "quickmig", "doctor", "--json").stdout)
+            return [found["fix"] for found in report["findings"]
+                    if found["subject"] == self.name and text in found["text"]]
+        fix, = fixes()
+        self.must("n1", "sh", "-c", f"{fix} {answer}")
+        if fixes():
+            raise Violation(f"the finding stays after: {fix}")
+
     def node(self):
         """The one whose libvirt has it."""
         return (self.lab.copies(self) or [json.loads(self.lab.on(

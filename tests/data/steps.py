@@ -365,7 +365,7 @@ def kill_delete(vm):
     name = some_snapshot(vm)
     interrupt(vm, 3, "snapshot", "delete", vm.name, name)
     if vm.listed().get(name, {}).get("deleting"):
-        vm.quickmig("snapshot", "delete", vm.name, name)
+        vm.follow("is partly deleted")
     if name not in vm.listed():
         del vm.snapshots[name]
 

@@ -149,6 +149,7 @@ def half_restore(vm):
                 f"{command[0]} has used a half-restored VM")
     vm.lab.wait_idle()
     vm.state = "off"
+    vm.follow("its disks are only partly restored", "--yes")
     restore(vm)
 
 
