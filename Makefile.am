@@ -12,6 +12,7 @@ AM_CPPFLAGS = \
 	-DQM_SYSCONFDIR=\"$(sysconfdir)\" \
 	-DQM_RUNSTATEDIR=\"$(runstatedir)\" \
 	-DQM_LIBEXECDIR=\"$(libexecdir)\" \
+	-DQM_PKGDATADIR=\"$(pkgdatadir)\" \
 	-DQM_SBINDIR=\"$(sbindir)\" \
 	$(NULL)
 AM_CFLAGS = \

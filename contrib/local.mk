@@ -55,6 +55,13 @@ contrib/set-up: contrib/set-up.in Makefile
 	$(AM_V_GEN)$(MKDIR_P) contrib && \
 	$(substitute_dirs) $(srcdir)/contrib/set-up.in > $@ && chmod +x $@
 
+# doctor restores a deleted hook from this copy.
+pkgdata_SCRIPTS = contrib/libvirt-hook
+CLEANFILES += contrib/libvirt-hook
+contrib/libvirt-hook: contrib/libvirt-hook.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) contrib && \
+	$(substitute_dirs) $(srcdir)/contrib/libvirt-hook.in > $@
+
 # Only root may read the log.
 install-data-hook: install-collection
 	$(INSTALL) -d -m 700 "$(DESTDIR)$(logdir)"
@@ -64,9 +71,7 @@ install-data-hook: install-collection
 	$(substitute_dirs) $(srcdir)/contrib/quickmig.apparmor.in \
 		> "$(DESTDIR)$(apparmordir)/quickmig"
 	$(MKDIR_P) "$(DESTDIR)$(libvirthooksdir)"
-	$(substitute_dirs) $(srcdir)/contrib/libvirt-hook.in \
-		> "$(DESTDIR)$(libvirthooksdir)/quickmig"
-	chmod 755 "$(DESTDIR)$(libvirthooksdir)/quickmig"
+	$(INSTALL_SCRIPT) contrib/libvirt-hook "$(DESTDIR)$(libvirthooksdir)/quickmig"
 if WITH_SYSTEMD
 	$(MKDIR_P) "$(DESTDIR)$(tmpfilesdir)"
 	$(substitute_dirs) $(srcdir)/contrib/quickmig.tmpfiles.in \

@@ -15,7 +15,8 @@
 #include "ops/diagnose/vm-problems.h"
 #include "engine/action/idle-copy.h"
 
-#define ATTRIBUTE "quickmig-initiator" /* set by quickmigd */
+#define RESTART_LIBVIRT "systemctl restart libvirtd   # or virtqemud"
+#define ATTRIBUTE       "quickmig-initiator" /* set by quickmigd */
 /* iscsi-iname belongs to open-iscsi, which a node need not have. */
 #define NEW_NAME                                                               \
     "mkdir -p /etc/iscsi && echo InitiatorName=iqn.2026-11.org.quickmig:"      \
@@ -257,16 +258,15 @@ check_definition(cli_examination *x, const qm_vm_report *look,
                  g_strdup_printf("libvirt's tools cannot edit it safely: the "
                                  "hook %s is missing or not executable on %s",
                                  CLI_HOOK, self),
-                 g_strdup("apt-get install --reinstall -o "
-                          "Dpkg::Options::=--force-confmiss quickmig   # or "
-                          "dnf reinstall; then restart libvirt"));
+                 g_strdup("install -D " QM_PKGDATADIR "/libvirt-hook " CLI_HOOK
+                          " && " RESTART_LIBVIRT));
     if (!d->persistent) {
         if (d->active && !x->patient->setup.no_hook && !qm__hook_is_active())
             cli_find(x, CLI_INFO, id,
                      g_strdup_printf("libvirt's tools cannot edit it: libvirt "
                                      "on %s has not run quickmig's hook",
                                      self),
-                     g_strdup("systemctl restart libvirtd   # or virtqemud"));
+                     g_strdup(RESTART_LIBVIRT));
     } else if (!qm__mark_is_set(d->xml, QM_MARK_COPY)) {
         cli_find(x, CLI_ERROR, id,
                  g_strdup_printf("it is also defined in libvirt on %s%s: virsh "

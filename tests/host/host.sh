@@ -19,6 +19,7 @@
 #   host_install              installs it; again: as an upgrade does
 #   host_doctor               asks quickmig's doctor
 #   host_finds CHECK          has it found something to mend by this check?
+#   host_follow CHECK         runs the fixes of that check, and sees its findings go away
 #
 # Booting takes minutes, so it is done once: the booted machine is kept beside its
 # disk, and each test goes on from there with disks of its own.
@@ -236,4 +237,20 @@ host_finds() { # CHECK
     jq -e --arg check "$1" '.findings | any(.check == $check and
         (.severity == "warning" or .severity == "error"))' \
         "$TMPDIR/doctor" >/dev/null
+}
+
+host_is_cured() { # CHECK
+    host_doctor
+    ! host_finds "$1"
+}
+
+host_follow() { # CHECK
+    local fixes
+    host_doctor
+    host_finds "$1" || fail "doctor does not find $1: $(<"$TMPDIR/doctor")"
+    fixes=$(jq -r --arg check "$1" '.findings[] |
+        select(.check == $check and .severity != "info").fix' "$TMPDIR/doctor")
+    echo "$fixes"
+    on_host bash -ec "$fixes" || fail "the fix for $1 fails"
+    wait_until 200 host_is_cured "$1" || fail "the fix leaves $1: $(<"$TMPDIR/doctor")"
 }

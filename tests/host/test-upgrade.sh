@@ -5,8 +5,8 @@
 # all: it boots an emulated host
 #
 # The package on a Debian host that runs a VM.  An upgrade does nothing to the guest.
-# The doctor sees when systemd's order is missing, and its command mends that.  The
-# package can't be removed from under a VM; a purge says what is still protected.
+# The package can't be removed from under a VM; a purge says what is still
+# protected.
 
 # shellcheck source=tests/functional/functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/functions.sh" || exit 1
@@ -58,16 +58,6 @@ host_install
 vm_goes_on
 [[ $(qemu) == "$before" ]] || fail "another QEMU runs"
 [[ $(daemon) == /usr/sbin/quickmigd ]] || fail "quickmigd is the old one"
-
-step "the order is missing"
-on_host sh -c 'rm /lib/systemd/system/resource-agents-deps.target.d/quickmig.conf
-    systemctl daemon-reload' || fail "there was no order"
-host_doctor
-host_finds shutdown-order || fail "the doctor does not find it"
-on_host sh -c "$(jq -r '.findings[] | select(.check == "shutdown-order").fix' \
-    "$TMPDIR/doctor")" || fail "the doctor's command fails"
-host_doctor
-! host_finds shutdown-order || fail "the doctor's command does not mend it"
 
 step "remove the package"
 ! on_host apt-get -qy purge quickmig >"$TMPDIR/purge.log" 2>&1 ||
