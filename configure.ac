@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 
 AC_PREREQ([2.69])
-AC_INIT([quickmig], [0.5.0], [], [quickmig])
+AC_INIT([quickmig], [0.6.0], [], [quickmig])
 AC_CONFIG_SRCDIR([src/vault/lifecycle.c])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])

@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 #
 # For Fedora, RHEL 9 and 10 and their rebuilds, SLES 16 and openSUSE:
-#   git archive --prefix=quickmig-0.5.0/ -o quickmig-0.5.0.tar.gz HEAD
+#   git archive --prefix=quickmig-0.6.0/ -o quickmig-0.6.0.tar.gz HEAD
 #   rpmbuild -ba --define "_sourcedir $PWD" contrib/quickmig.spec
 # RHEL has no libiscsi: there it is built in, from its own release.
 
@@ -15,7 +15,7 @@
 %global ocfdir %{_prefix}/lib/ocf/resource.d
 
 Name:           quickmig
-Version:        0.5.0
+Version:        0.6.0
 Release:        1%{?dist}
 Summary:        Highly available virtual machines with fast moves
 License:        LGPL-2.1-or-later
@@ -204,6 +204,9 @@ fi
 %{_docdir}/quickmig/reference
 
 %changelog
+* Sat Jan 09 2027 quickmig authors <authors@quickmig.invalid> - 0.6.0-1
+- See NEWS.md.
+
 * Mon Jan 04 2027 quickmig authors <authors@quickmig.invalid> - 0.5.0-1
 - See NEWS.md.
 
