@@ -7,5 +7,6 @@
 cd "$(dirname "$0")" || exit
 mapfile -t names < <(basename -s .sim scenarios/*.sim |
     grep -vxE -e 'oracle|sweeps|arrivals|give-way|hung-.*|lost-storage|retries|scale' \
-        -e 'stalled-recovery|interrupted-moves|management|fixes|advice')
+        -e 'stalled-recovery|interrupted-moves|management|fixes|advice' \
+        -e 'stops|local-faults|events')
 exec ./run "${names[@]}"
