@@ -39,7 +39,7 @@ cli_check_libvirt(cli_examination *x)
                  g_strdup_printf(
                      "%s: VMs here cannot be monitored, migrated or stopped",
                      p->host_error->message),
-                 g_strdup("systemctl start libvirtd   # or virtqemud.socket"));
+                 g_strdup(RESTART_LIBVIRT));
 }
 
 /* Another node with the same name. */

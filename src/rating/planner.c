@@ -424,6 +424,9 @@ outage_of(const qm_planner *p, qm_simulation *s, const char *resource,
         e->cause = g_strdup("fencing is disabled");
         e->fix = g_strdup("quickmig doctor");
     }
+    if (e->cause == NULL && failed != NULL && p->cib->nodes != NULL &&
+        p->cib->nodes->next == NULL)
+        e->cause = g_strdup("the cluster has no other node");
     e->impact = QM_IMPACT_HARMFUL;
     return e;
 }

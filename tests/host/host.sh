@@ -239,9 +239,10 @@ host_finds() { # CHECK
         "$TMPDIR/doctor" >/dev/null
 }
 
+# Without libvirt, most checks do not run.
 host_is_cured() { # CHECK
     host_doctor
-    ! host_finds "$1"
+    ! host_finds "$1" && ! host_finds libvirt
 }
 
 host_follow() { # CHECK

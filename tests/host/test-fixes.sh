@@ -21,8 +21,6 @@ host_build
 vm_build
 isolate "$@"
 
-HOOK=/etc/libvirt/hooks/qemu.d/quickmig
-
 damage() { # CHECK LINE
     step "$2"
     on_host bash -ec "$2" || fail "the damage was not done"
@@ -50,8 +48,8 @@ damage shutdown-order 'rm /lib/systemd/system/resource-agents-deps.target.d/quic
     systemctl daemon-reload'
 damage runtime-directory 'chmod 700 /run/quickmig/gate'
 damage security-module 'rm /etc/apparmor.d/abstractions/libvirt-qemu.d/quickmig'
-damage definitions "rm -r ${HOOK%/*}"
-damage definitions "chmod -x $HOOK"
+damage definitions 'rm -r /etc/libvirt/hooks/qemu.d'
+damage libvirt 'pkill -STOP -x libvirtd'
 vm_goes_on
 [[ $(vm_boots) -eq 1 ]] || fail "the guest was restarted"
 echo "shown: doctor: its fixes for systemd, AppArmor and libvirt's hook work"
