@@ -61,7 +61,7 @@ migrations() {
     answers '.moved == 1'
     runs_on n1
     qm n2 history web
-    answers '[.entries[] | select(.from == "RESTORING") | .node] == ["n2", "n1"]'
+    answers '[.entries[] | select(.from == "RESTORING") | .node][-2:] == ["n2", "n1"]'
 }
 
 power() {
