@@ -38,7 +38,7 @@
 #define START_AGAIN (2 * QM_S)
 #define PROBE_TIME  (5 * QM_S)
 #define STOP_TIME   (10 * QM_S)
-#define REPORT_TIME (8 * QM_S)
+#define REPORT_TIME (4 * QM_S)
 
 static const char metadata[] =
     "<?xml version=\"1.0\"?>\n"

@@ -40,6 +40,19 @@ report(const char *resource, int64_t deadline, GError **error)
     return qm__resource_fail(qm__cluster_self(cluster)->name, resource, error);
 }
 
+/* The worker sets the marker before it takes over.  Until then its QEMU only
+ * loads a guest that runs elsewhere. */
+static bool
+has_arrived(const uint8_t *uuid, qm_local *ret_vm)
+{
+    g_autofree char *arriving = qm__note_read(uuid, QM_NOTE_ARRIVING);
+    g_autofree char *marker = qm__marker_get(uuid);
+
+    return arriving != NULL && qm__local_find_vm(uuid, ret_vm) &&
+           ret_vm->resource != NULL &&
+           (marker != NULL || ret_vm->generation != 0);
+}
+
 bool
 qm__overlooked_guests_report(int64_t deadline, GError **error)
 {
@@ -49,11 +62,9 @@ qm__overlooked_guests_report(int64_t deadline, GError **error)
         return false;
     for (guint i = 0; i < uuids->len; i++) {
         const uint8_t *uuid = (const uint8_t *) uuids->data + i * QM_UUID_LEN;
-        g_autofree char *arriving = qm__note_read(uuid, QM_NOTE_ARRIVING);
         g_auto(qm_local) vm = {0};
 
-        if (arriving != NULL && qm__local_find_vm(uuid, &vm) &&
-            vm.resource != NULL && !report(vm.resource, deadline, error))
+        if (has_arrived(uuid, &vm) && !report(vm.resource, deadline, error))
             return false;
     }
     return true;
