@@ -53,7 +53,8 @@ migrations() {
     qm n1 cancel web
     answers .cancelled
     is_refused wait $! || fail "a cancelled migration succeeds"
-    wait_until 200 on n2 test ! -e /run/libvirt/qemu/web.pid || fail "its paused QEMU stays on n2"
+    wait_until 200 on n2 grep -q 'warning: receive of web' /var/log/quickmig/quickmig.log ||
+        fail "the worker on n2 does not end"
     runs_on n1
     qm n2 drain n1 --yes
     answers '.moved == 1'
