@@ -122,7 +122,7 @@ slow_shutdown() {
 LAB_UP_OPTIONS=(--auto-reboot)
 cluster_up 3
 # QEMU would load the unpacked kernel again at a wake-up, over the running one.
-cp "${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}"/guest/kernel/boot/vmlinuz-* \
+cp "$(find "${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}/guest/kernel" -type f -name 'vmlinuz*')" \
     "$QM_LAB_DIR/guest/vmlinuz"
 create_on_n1 web "s|</devices>|<panic model='isa'/>&|; s|/vmlinux|/vmlinuz|" \
     lun on_guest_crash=preserve -- --agent --on-crash preserve
