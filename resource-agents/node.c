@@ -38,7 +38,7 @@
 #define START_AGAIN (2 * QM_S)
 #define PROBE_TIME  (5 * QM_S)
 #define STOP_TIME   (10 * QM_S)
-#define REPORT_TIME (4 * QM_S)
+#define REPORT_BY   (17 * QM_S) /* of the stop's 20 s */
 
 static const char metadata[] =
     "<?xml version=\"1.0\"?>\n"
@@ -301,9 +301,8 @@ end(const char *pid)
 
 /* A failed stop would get the node fenced, which saves no guest either. */
 static void
-report_overlooked_guests(void)
+report_overlooked_guests(int64_t until)
 {
-    int64_t until = qm__deadline_in(REPORT_TIME);
     g_autoptr(GError) why = NULL;
 
     do {
@@ -320,6 +319,7 @@ static int
 stop(void)
 {
     int64_t until = qm__deadline_in(STOP_TIME);
+    int64_t report_by = qm__deadline_in(REPORT_BY);
     g_autoptr(GError) error = NULL;
     pid_t pid;
 
@@ -332,7 +332,7 @@ stop(void)
                 end(name);
         (void) poll(NULL, 0, LOOK_MS);
     }
-    report_overlooked_guests();
+    report_overlooked_guests(report_by);
     if (error == NULL && pid != 0)
         g_set_error(&error, QM_ERROR, QM_ERROR_TIMEOUT,
                     "quickmigd does not stop");

@@ -16,8 +16,6 @@
 /* A clock may also be set back later, so no entry is kept for long. */
 #define KEPT_S 600
 
-#define NOT_RUNNING 7 /* OCF */
-
 /* The fields of a transition-magic. */
 enum { TRANSITION = 3, DC = 5, FIELDS };
 
@@ -150,8 +148,8 @@ qm__finished_migrations_remove(const qm_cib *cib, int64_t deadline,
 static bool
 says_stopped(const qm_cib_action *a)
 {
-    return a != NULL && (succeeded(a, "stop") ||
-                         (a->status == QM_EXEC_DONE && a->rc == NOT_RUNNING));
+    return a != NULL && (succeeded(a, "stop") || (a->status == QM_EXEC_DONE &&
+                                                  a->rc == QM_RC_NOT_RUNNING));
 }
 
 bool

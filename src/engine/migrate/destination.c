@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <string.h>
 #include "base/crash.h"
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "base/poll-interval.h"
 #include "base/urgent.h"
@@ -447,6 +448,16 @@ qm__receive_drop(qm_engine *e, const GError *cause)
     return true;
 }
 
+/* quickmigd's stop looks for the marker, and then lets the node shut down
+ * (overlooked.c).  So this is asked after the marker is set. */
+static bool
+node_stays(const receiver *r, GError **error)
+{
+    return qm__daemon_will_run() ||
+           refuse(r, "quickmigd was stopped, so Pacemaker has to start it",
+                  error);
+}
+
 /* While this worker waited for the vault the VM may have been started
  * elsewhere: Pacemaker does not always stop it here then, so that what was
  * loaded has to go by itself. */
@@ -457,8 +468,9 @@ acquire(receiver *r, GError **error)
 
     qm__hints_soon(e->migration.hints, QM_PHASE_TAKEOVER);
     qm__job_busy(qm__engine_uuid(e), TAKE_AT_MOST);
-    if (qm__vault_acquired(e->vault) ||
-        qm__engine_acquire(e, right_to_receive, e->t.work, error))
+    if (node_stays(r, error) &&
+        (qm__vault_acquired(e->vault) ||
+         qm__engine_acquire(e, right_to_receive, e->t.work, error)))
         return true;
     if (qm__receive_drop(e, *error))
         qm__engine_done(e);
@@ -544,10 +556,13 @@ static bool
 receive_locked(qm_engine *e, const qm_message *offer, GError **error)
 {
     const qm_transport *transport = qm__transport_of(offer->job.direct);
+    const char *note = qm__transport_kind(offer->job.direct)->uses_image
+                           ? "yes\n"
+                           : QM_ARRIVING_WITHOUT_IMAGE;
     receiver r = receiver_of(e, offer);
 
     if (!may_begin(&r, error) ||
-        !qm__note_write(qm__engine_uuid(e), QM_NOTE_ARRIVING, "yes\n", error) ||
+        !qm__note_write(qm__engine_uuid(e), QM_NOTE_ARRIVING, note, error) ||
         !transport->receive(e, offer, error))
         return false;
     qm__engine_done(e);

@@ -41,7 +41,7 @@ report(const char *resource, int64_t deadline, GError **error)
 }
 
 /* The worker sets the marker before it takes over.  Until then its QEMU only
- * loads a guest that runs elsewhere. */
+ * loads a guest that runs elsewhere or is in an image, if there is one. */
 static bool
 has_arrived(const uint8_t *uuid, qm_local *ret_vm)
 {
@@ -50,7 +50,8 @@ has_arrived(const uint8_t *uuid, qm_local *ret_vm)
 
     return arriving != NULL && qm__local_find_vm(uuid, ret_vm) &&
            ret_vm->resource != NULL &&
-           (marker != NULL || ret_vm->generation != 0);
+           (marker != NULL || ret_vm->generation != 0 ||
+            qm__same(arriving, QM_ARRIVING_WITHOUT_IMAGE));
 }
 
 bool

@@ -45,6 +45,8 @@ bool qm__stop_may_last(qm_engine *e, int64_t *ret_start_time);
  * on the first one, where a worker may have resumed the guest already.  This
  * note exists until Pacemaker knows that the guest runs here. */
 #define QM_NOTE_ARRIVING "arriving"
+/* Its text if the QEMU here is the guest's only copy after the commit. */
+#define QM_ARRIVING_WITHOUT_IMAGE "without image"
 /* Makes such a stop a save, unless the VM is to stay stopped. */
 void qm__stop_keep_arrival(qm_engine *e);
 

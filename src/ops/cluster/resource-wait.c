@@ -18,10 +18,6 @@
 #define RECHECK     (2 * QM_S)
 #define SETTLED     (10 * QM_S) /* for the nodes to publish where it can run */
 
-/* OCF 1.1 */
-#define OCF_ERR_INSTALLED 5
-#define OCF_NOT_RUNNING   7
-
 static bool
 await_news(int64_t deadline)
 {
@@ -50,7 +46,7 @@ find_probe(const qm_node_state *state, const qm_expected_probe *sight)
 static bool
 is_nowhere(const qm_cib_action *probe)
 {
-    return probe->rc == OCF_NOT_RUNNING || probe->rc == OCF_ERR_INSTALLED;
+    return probe->rc == QM_RC_NOT_RUNNING || probe->rc == QM_RC_NOT_INSTALLED;
 }
 
 static bool

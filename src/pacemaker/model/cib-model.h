@@ -116,6 +116,9 @@ enum {
     QM_EXEC_TIMEOUT = 2
 };
 
+/* An agent's exit codes, by OCF 1.1. */
+enum { QM_RC_NOT_INSTALLED = 5, QM_RC_NOT_RUNNING = 7 };
+
 /* An action in a node's history. */
 typedef struct qm_cib_action {
     const struct qm_cib_action *next;
