@@ -63,7 +63,7 @@ contrib/libvirt-hook: contrib/libvirt-hook.in Makefile
 	$(substitute_dirs) $(srcdir)/contrib/libvirt-hook.in > $@
 
 # Only root may read the log.
-install-data-hook: install-collection
+install-data-hook: install-collection contrib/libvirt-hook
 	$(INSTALL) -d -m 700 "$(DESTDIR)$(logdir)"
 	$(MKDIR_P) "$(DESTDIR)$(logrotatedir)" "$(DESTDIR)$(apparmordir)"
 	$(substitute_dirs) $(srcdir)/contrib/quickmig.logrotate.in \
