@@ -7,6 +7,7 @@ All nodes share one kernel and one clock, so times of different nodes may be
 subtracted. Times are seconds since 1970 unless a name says otherwise.
 """
 import datetime
+import functools
 import json
 import mmap
 import os
@@ -24,7 +25,8 @@ DEST = pathlib.Path(os.environ.get("QM_DEST", BUILD / "dest"))
 LAB = str(SRC / "tests/lab/lab")
 PATIENCE = int(os.environ.get("QM_PATIENCE", 3))  # tests/lab/cmd/exec.sh
 SHARED = "/srv/quickmig"  # the shared directory as nodes see it
-IDLE = re.compile(r"^(\w+ +\d+ [\d:.]+) .*State transition \S+ -> S_IDLE")
+IDLE = re.compile(r"^(\w+ +\d+ [\d:.]+) .*State transition \S+ -> S_IDLE",
+                  re.MULTILINE)
 SINK = ("10.77.0.254", 4444)  # at the switch: takes connections, reads nothing
 EVENT = re.compile(r"event (\S+) at (\d+\.\d+) for domain '?([^'\s:]+)")
 
@@ -75,6 +77,28 @@ def pacemaker_time(stamp, near):
     year = time.localtime(near).tm_year
     return datetime.datetime.strptime(
         f"{year} {stamp}", "%Y %b %d %H:%M:%S.%f").timestamp()
+
+
+class PacemakerLog:
+    """Reads each line once: polling must not take the CPUs from a migration."""
+
+    def __init__(self, directory):
+        self.dir, self.offsets, self.idle = directory, {}, []
+
+    def news(self):
+        """Each node's new whole lines."""
+        for path in self.dir.glob("nodes/*/log/pacemaker/pacemaker.log"):
+            with open(path, "rb") as log:
+                log.seek(self.offsets.setdefault(path, 0))
+                text = log.read().rpartition(b"\n")[0].decode("latin-1")
+            self.offsets[path] += len(text)
+            yield text
+
+    def idle_times(self, since):
+        self.idle += (pacemaker_time(stamp, time.time())
+                      for text in self.news() if "-> S_IDLE" in text
+                      for stamp in IDLE.findall(text))
+        return sorted(t for t in self.idle if t >= since)
 
 
 class Lab:
@@ -161,15 +185,13 @@ class Lab:
                     found.append((float(when), node, name))
         return sorted(found)
 
+    @functools.cached_property
+    def log(self):
+        return PacemakerLog(self.dir)
+
     def idle_times(self, since):
         """When the cluster's coordinator had nothing left to do."""
-        found = subprocess.run(
-            ["grep", "-ahFe", "-> S_IDLE",
-             *self.dir.glob("nodes/*/log/pacemaker/pacemaker.log")],
-            check=False, capture_output=True, text=True).stdout
-        matches = filter(None, map(IDLE.match, found.splitlines()))
-        times = (pacemaker_time(match[1], since) for match in matches)
-        return sorted(t for t in times if t >= since)
+        return self.log.idle_times(since)
 
     def fencing(self, node, event, since):
         """When that was asked of, or done by, the fence device."""

@@ -11,7 +11,7 @@ import struct
 import threading
 import time
 
-from benchlab import pacemaker_time, wait_until
+from benchlab import PacemakerLog, pacemaker_time, wait_until
 
 NETLINK_CONNECTOR, PROC_EVENTS, LISTEN, NLMSG_DONE = 11, 1, 1, 3
 FORK, EXEC, RENAME, SO_RCVBUFFORCE = 1, 2, 0x200, 33
@@ -111,16 +111,12 @@ class Programs(threading.Thread):
 class Meter:
     def __init__(self, lab):
         self.lab, self.programs = lab, Programs(lab)
-        self.offsets = collections.Counter()
+        self.log = PacemakerLog(lab.dir)
         self.lines = {kind: [] for kind in LINES}
 
     def logged(self, kind, since=0):
         """The times and values of such lines in Pacemaker's logs."""
-        for path in self.lab.dir.glob("nodes/*/log/pacemaker/pacemaker.log"):
-            with open(path, "rb") as log:
-                log.seek(self.offsets[path])
-                text = log.read().rpartition(b"\n")[0].decode("latin-1")
-            self.offsets[path] += len(text)
+        for text in self.log.news():
             for name, pattern in LINES.items():
                 for found in pattern.finditer(text):
                     start = text.rfind("\n", 0, found.start()) + 1
