@@ -63,9 +63,14 @@ no_more_copies_than_the_cpus_serve(void **state)
     begin(4);
     EXPECT(a, STREAMS, ANY);
     EXPECT(b, STREAMS, ANY);
-    EXPECT(c, STREAMS, 0);
+    EXPECT(c, STREAMS, 1);
     g_clear_pointer(&a, qm__ticket_free);
     EXPECT(c, STREAMS, ANY);
+
+    begin(2);
+    EXPECT(a, STREAMS, ANY);
+    EXPECT(b, STREAMS, 1);
+    EXPECT(c, STREAMS, 0);
 }
 
 static void
@@ -75,7 +80,7 @@ equal_deadlines_have_an_order(void **state)
 
     begin(2);
     EXPECT(a, STREAMS, ANY);
-    EXPECT(twin, STREAMS, 0);
+    EXPECT(twin, STREAMS, 1);
     EXPECT(a, STREAMS, ANY);
 }
 
@@ -168,7 +173,7 @@ a_copy_that_hangs_holds_nobody_up_for_long(void **state)
 
     begin(2);
     EXPECT(a, STREAMS, ANY);
-    EXPECT(b, STREAMS, 0);
+    EXPECT(b, STREAMS, 1);
     now += TIMEOUT / 2 + QM_S;
     EXPECT(b, STREAMS, ANY);
 }

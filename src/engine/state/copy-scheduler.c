@@ -145,12 +145,13 @@ window_in_line(const qm_ticket *t, bool ending)
 {
     bool full = false;
     unsigned ahead = count_line(t, LINE, LINE + 2 * t->place, &full);
+    unsigned streams = full ? 1 : t->streams;
 
     if (ending) /* its QEMU and libvirt must not wait for a CPU */
         return ahead == 0 && t->streams > 1 ? WINDOW_NEXT : 0;
-    if (full)
-        return ahead == 1 ? WINDOW_NEXT : 0;
-    return ahead < t->streams ? QM_WINDOW_ANY : 0;
+    if (ahead < streams)
+        return QM_WINDOW_ANY;
+    return ahead == streams ? WINDOW_NEXT : 0;
 }
 
 bool

@@ -67,7 +67,8 @@ on_transfer(void *opaque, const qm_scsi_status *status)
 }
 
 /* In commands of the size that the session prefers.  The size of the image's
- * chunks does not depend on it. */
+ * chunks does not depend on it.  A write's first command goes last: a reader
+ * that finds a chunk's header too early would read the chunk twice. */
 static void
 submit_commands(transfer *t)
 {
@@ -75,8 +76,10 @@ submit_commands(transfer *t)
         qm__lun_max_length(qm__lun_info(t->lun), t->op == QM_LUN_WRITE);
     struct iovec *iov = t->slices =
         g_new(struct iovec, (size_t) t->n_iov + t->length / most);
+    uint64_t count = (t->length + most - 1) / most;
 
-    for (uint32_t at = 0; at < t->length; at += most) {
+    for (uint64_t i = 0; i < count; i++) {
+        uint32_t at = (uint32_t) ((i + (t->op == QM_LUN_WRITE)) % count * most);
         int n = qm__iov_slice(t->iov, t->n_iov, at, most, iov, t->n_iov);
 
         if (!qm__lun_submit(t->lun, t->op, AT_IMAGE + t->offset + at, iov, n,
