@@ -81,6 +81,18 @@ is_active(const cli_patient *p, const char *id, bool *ret_failed)
     return active;
 }
 
+/* For a resource that should run, and does not. */
+static char *
+start_fix(const cli_patient *p, const qm_cib_rsc *r)
+{
+    return qm__cib_is_stopped(p->cib, r)
+               ? g_strdup_printf("crm_resource --resource %s --meta "
+                                 "--set-parameter target-role "
+                                 "--parameter-value Started",
+                                 r->id)
+               : g_strdup_printf("crm_resource --cleanup --resource %s", r->id);
+}
+
 void
 cli_check_stonith_devices(cli_examination *x)
 {
@@ -100,7 +112,7 @@ cli_check_stonith_devices(cli_examination *x)
                                 failed ? "has failed: nodes that have no other "
                                          "device cannot be fenced"
                                        : "is not started: it is not monitored"),
-                g_strdup_printf("crm_resource --cleanup --resource %s", n->id));
+                start_fix(p, n));
     }
     if (devices == 0 && qm__watchdog_property(p->cib) == NULL)
         cli_find(x, CLI_ERROR, CLUSTER,
@@ -337,8 +349,7 @@ cli_check_node_daemon(cli_examination *x)
                 x, CLI_WARNING, n->name,
                 g_strdup("quickmigd does not run here: migrations from and to "
                          "this node have more downtime"),
-                g_strdup_printf("crm_resource --cleanup --resource %s",
-                                daemon->id));
+                start_fix(p, daemon));
     }
 }
 

@@ -122,10 +122,11 @@ cli_check_clock(cli_examination *x)
     const cli_patient *p = x->patient;
 
     if (p->clock_known && !p->clock_synchronized)
-        cli_find(x, CLI_INFO, cli_self_name(p),
-                 g_strdup("the clock is not synchronized: Pacemaker needs the "
-                          "nodes' clocks to agree"),
-                 g_strdup("systemctl enable --now chrony"));
+        cli_find(
+            x, CLI_INFO, cli_self_name(p),
+            g_strdup("the clock is not synchronized: Pacemaker needs the "
+                     "nodes' clocks to agree"),
+            g_strdup(CLI_SET_NTP "   # needs chrony or systemd-timesyncd"));
 }
 
 /* --- what runs here ------------------------------------------------------ */

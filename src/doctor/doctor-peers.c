@@ -54,8 +54,8 @@ cli_check_clocks(cli_examination *x)
                             (double) ABS(c->ahead) / (double) QM_S,
                             c->ahead > 0 ? "ahead of" : "behind",
                             cli_self_name(x->patient), (int) (ALLOWED / QM_S)),
-            g_strdup("systemctl enable --now chrony   # on both, then: "
-                     "chronyc makestep"));
+            g_strdup(CLI_SET_NTP "   # on both; with chrony, then: "
+                                 "chronyc makestep"));
     }
 }
 

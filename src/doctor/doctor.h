@@ -81,6 +81,8 @@ typedef struct {
 } cli_path_state;
 
 #define CLI_HOOK QM_SYSCONFDIR "/libvirt/hooks/qemu.d/quickmig"
+/* The units have other names in each distribution. */
+#define CLI_SET_NTP "timedatectl set-ntp true"
 
 /* How the distribution runs this host; see doctor-host.c. */
 typedef struct {

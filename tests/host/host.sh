@@ -19,7 +19,10 @@
 #   host_install              installs it; again: as an upgrade does
 #   host_doctor               asks quickmig's doctor
 #   host_finds CHECK          has it found something to mend by this check?
-#   host_follow CHECK         runs the fixes of that check, and sees its findings go away
+#   host_follow CHECK [FORMAT] runs the fixes of that check, and sees its findings go away;
+#                             FORMAT puts them (%s) among the steps that their comment names
+#   host_damage CHECK LINE [FORMAT]  runs that line first
+#   host_fix CHECK            prints its fixes; fails without any
 #
 # Booting takes minutes, so it is done once: the booted machine is kept beside its
 # disk, and each test goes on from there with disks of its own.
@@ -245,12 +248,25 @@ host_is_cured() { # CHECK
     ! host_finds "$1" && ! host_finds libvirt
 }
 
-host_follow() { # CHECK
+host_fix() { # CHECK: also of what is only information
+    host_doctor
+    jq -re --arg check "$1" '.findings[] | select(.check == $check).fix' "$TMPDIR/doctor"
+}
+
+host_damage() { # CHECK LINE [FORMAT]
+    step "$2"
+    on_host bash -ec "$2" || fail "the damage was not done"
+    host_follow "$1" "${@:3}"
+}
+
+host_follow() { # CHECK [FORMAT]
     local fixes
     host_doctor
     host_finds "$1" || fail "doctor does not find $1: $(<"$TMPDIR/doctor")"
     fixes=$(jq -r --arg check "$1" '.findings[] |
         select(.check == $check and .severity != "info").fix' "$TMPDIR/doctor")
+    # shellcheck disable=SC2059 # the caller's format
+    printf -v fixes "${2:-%s}" "$fixes"
     echo "$fixes"
     on_host bash -ec "$fixes" || fail "the fix for $1 fails"
     wait_until 200 host_is_cured "$1" || fail "the fix leaves $1: $(<"$TMPDIR/doctor")"

@@ -21,10 +21,31 @@ host_build
 vm_build
 isolate "$@"
 
-damage() { # CHECK LINE
-    step "$2"
-    on_host bash -ec "$2" || fail "the damage was not done"
-    host_follow "$1"
+# The host reaches it as 10.0.2.2.
+serve_time() {
+    exec python3 - <<'PY'
+import socket, time
+with socket.socket(type=socket.SOCK_DGRAM) as server:
+    server.bind(("127.0.0.1", 123))
+    while True:
+        request, client = server.recvfrom(48)
+        now = int((time.time() + 2208988800) * 2**32).to_bytes(8, "big")
+        server.sendto(b"\x24\1\6\xec" + bytes(12) + now + request[40:] + now + now, client)
+PY
+}
+
+is_synchronized() {
+    ! host_fix clock >/dev/null
+}
+
+set_the_clock() {
+    local fix
+    serve_time &
+    cleanup_fn kill $!
+    on_host sh -c 'echo NTP=10.0.2.2 >>/etc/systemd/timesyncd.conf'
+    fix=$(host_fix clock) || fail "doctor takes the clock for synchronized"
+    on_host sh -ec "$fix" || fail "the fix fails: $fix"
+    wait_until 200 is_synchronized || fail "the finding stays after: $fix"
 }
 
 host_package
@@ -37,19 +58,21 @@ vm_define
 step "install the package"
 host_install
 
-damage libvirt 'systemctl stop libvirtd{,-ro,-admin}.socket libvirtd'
-damage libvirt-daemons 'systemctl disable libvirtd.{service,socket}'
-damage cluster 'systemctl stop pacemaker'
+host_damage libvirt 'systemctl stop libvirtd{,-ro,-admin}.socket libvirtd'
+host_damage libvirt-daemons 'systemctl disable libvirtd.{service,socket}'
+host_damage cluster 'systemctl stop pacemaker'
 
 step "protect a VM"
 on_host quickmig protect web --vault "$VAULT" || fail "not protected"
 vm_goes_on
-damage shutdown-order 'rm /lib/systemd/system/resource-agents-deps.target.d/quickmig.conf
+host_damage shutdown-order 'rm /lib/systemd/system/resource-agents-deps.target.d/quickmig.conf
     systemctl daemon-reload'
-damage runtime-directory 'chmod 700 /run/quickmig/gate'
-damage security-module 'rm /etc/apparmor.d/abstractions/libvirt-qemu.d/quickmig'
-damage definitions 'rm -r /etc/libvirt/hooks/qemu.d'
-damage libvirt 'pkill -STOP -x libvirtd'
+host_damage runtime-directory 'chmod 700 /run/quickmig/gate'
+host_damage security-module 'rm /etc/apparmor.d/abstractions/libvirt-qemu.d/quickmig'
+host_damage definitions 'rm -r /etc/libvirt/hooks/qemu.d'
+host_damage libvirt 'pkill -STOP -x libvirtd'
 vm_goes_on
 [[ $(vm_boots) -eq 1 ]] || fail "the guest was restarted"
-echo "shown: doctor: its fixes for systemd, AppArmor and libvirt's hook work"
+step "the clock"
+set_the_clock
+echo "shown: doctor: its fixes for systemd, AppArmor, libvirt's hook and the clock work"

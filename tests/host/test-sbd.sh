@@ -6,8 +6,8 @@
 #
 # SBD as doc/guides/sbd.md sets it up, on a Debian host with the kernel's softdog.  A node
 # that is gone together with its management board is fenced by the second level; one
-# that hangs, or is told so through the disk, resets itself; the doctor sees where
-# SBD does not run.
+# that hangs, or is told so through the disk, resets itself; doctor's fixes
+# for SBD work.
 
 # shellcheck source=tests/functional/functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/functions.sh" || exit 1
@@ -96,11 +96,16 @@ before=$(host_boot_id)
 on_host sbd -d /dev/vdb message node1 reset
 host_back "$before"
 
-step "SBD does not run"
 host_up
-on_host sh -c 'systemctl disable sbd; systemctl stop pacemaker corosync
-    systemctl start pacemaker' >"$TMPDIR/sbd.log" 2>&1
-host_up
-host_doctor
-host_finds sbd || fail "the doctor does not see that SBD is missing"
+STOP='systemctl stop pacemaker corosync sbd'
+START='systemctl start pacemaker; until crm_mon -1 | grep -q "DC: node1"; do sleep 1; done'
+host_damage sbd 'crm_attribute --name stonith-timeout --update 20s'
+host_damage sbd 'crm_attribute --name stonith-timeout --update 60s
+    crm_attribute --name stonith-watchdog-timeout --update 30s'
+host_damage sbd "$STOP; sbd -d /dev/vdb -1 10 -4 15 create; $START" "$STOP\n%s\n$START"
+host_damage sbd "systemctl disable sbd; $STOP; $START" "%s\n$STOP; $START"
+host_damage sbd "cibadmin --delete --xml-text '<fencing-topology/>'
+    crm_resource --delete --resource sbd --resource-type primitive
+    $STOP; sed -i /^SBD_DEVICE/d /etc/default/sbd; $START
+    crm_attribute --name stonith-watchdog-timeout --update 6s"
 echo "shown: SBD: fences a node that is gone with its board, ends one that hangs"

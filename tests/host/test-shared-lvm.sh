@@ -92,6 +92,9 @@ without_locking() {
     works n1 quickmig protect db --stopped --force
     diagnose n1
     says '^error: volume group plain has no locking'
+    works n1 sh -ec "$(at n1 host_fix shared-lvm)"
+    diagnose n1
+    [[ $OUT != *'has no locking'* ]] || fail "doctor's fix does not help: $OUT"
     works n1 quickmig remove db --yes
 }
 
@@ -134,6 +137,10 @@ step "migrate it, and grow its disk"
 migrates
 step "drain its node"
 drained
+at n2 host_damage shared-lvm 'lvchange --activate n vms/web'
+# Pacemaker 2.1.5 does not restart a daemon that has ended normally.
+at n2 host_damage attributes 'pkill -x pacemaker-attrd'
+same_boot n1
 step "a volume group without locking"
 without_locking
 step "its host dies"
