@@ -157,6 +157,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/overlooked.h \
 	src/engine/migrate/queue-wait.c \
 	src/engine/migrate/queue-wait.h \
+	src/engine/migrate/receive-steps.c \
 	src/engine/migrate/refusal.c \
 	src/engine/migrate/refusal.h \
 	src/engine/migrate/save.c \

@@ -79,6 +79,12 @@ void qm__link_free(qm_link *link);
 /* --- migrate/destination.c: for the destination --------------------------- */
 
 bool qm__receive_image(qm_engine *e, const qm_message *offer, GError **error);
+
+/* --- migrate/receive-steps.c --------------------------------------------- */
+
+/* Has this node the XML and the keys for that @offer? */
+bool
+qm__receive_can_read(qm_engine *e, const qm_message *offer, GError **error);
 /* Everything that can be done before the first byte arrives. */
 bool qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error);
 /* Removes the domain and the gates, because of @cause.  false: something is
