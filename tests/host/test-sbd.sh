@@ -97,7 +97,7 @@ on_host sbd -d /dev/vdb message node1 reset
 host_back "$before"
 
 host_up
-STOP='systemctl stop pacemaker corosync sbd'
+STOP='systemctl stop pacemaker corosync; while pgrep -x sbd; do sleep 1; done'
 START='systemctl start pacemaker; until crm_mon -1 | grep -q "DC: node1"; do sleep 1; done'
 host_damage sbd 'crm_attribute --name stonith-timeout --update 20s'
 host_damage sbd 'crm_attribute --name stonith-timeout --update 60s
