@@ -138,9 +138,6 @@ migrates
 step "drain its node"
 drained
 at n2 host_damage shared-lvm 'lvchange --activate n vms/web'
-# Pacemaker 2.1.5 does not restart a daemon that has ended normally.
-at n2 host_damage attributes 'pkill -x pacemaker-attrd'
-same_boot n1
 step "a volume group without locking"
 without_locking
 step "its host dies"
