@@ -97,6 +97,9 @@ on_host sbd -d /dev/vdb message node1 reset
 host_back "$before"
 
 host_up
+# Pacemaker would not stop before it has fenced node2 again.
+on_host sh -ec "cibadmin --delete --xml-text '<node id=\"2\"/>'
+    stonith_admin --confirm node2" || fail "node2 is not removed"
 STOP='systemctl stop pacemaker corosync; while pgrep -x sbd; do sleep 1; done'
 START='systemctl start pacemaker; until crm_mon -1 | grep -q "DC: node1"; do sleep 1; done'
 host_damage sbd 'crm_attribute --name stonith-timeout --update 20s'
