@@ -14,6 +14,7 @@
 #define CLOCK_AT_MOST  QM_S
 #define CLEAR_EVERY    (500 * QM_MS)
 #define FINISH_AT_MOST (20 * QM_MS) /* for the rest of what a commit writes */
+#define FINISH_EVERY   QM_MS
 
 bool
 qm__receive_can_read(qm_engine *e, const qm_message *offer, GError **error)
@@ -60,7 +61,7 @@ qm__receive_let_source_finish(qm_engine *e)
     while (!qm__vault_has_lock(e->vault) &&
            !qm__vault_history_at(e->vault, e->record.sequence, &entry) &&
            !qm__passed(until))
-        g_usleep(QM_MS);
+        g_usleep(FINISH_EVERY);
 }
 
 bool
