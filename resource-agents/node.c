@@ -22,6 +22,7 @@
 #include "base/daemon.h"
 #include "base/each.h"
 #include "base/harden.h"
+#include "base/parse.h"
 #include "base/proc.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
@@ -34,11 +35,10 @@
 
 #define DAEMON      QM_SBINDIR "/quickmigd"
 #define LOOK_MS     50
-#define START_TIME  (15 * QM_S)
 #define START_AGAIN (2 * QM_S)
 #define PROBE_TIME  (5 * QM_S)
-#define STOP_TIME   (10 * QM_S)
-#define REPORT_BY   (17 * QM_S) /* of the stop's 20 s */
+#define TERM_TIME   (5 * QM_S)
+#define TIMEOUT_MS  20000 /* as in the metadata */
 
 static const char metadata[] =
     "<?xml version=\"1.0\"?>\n"
@@ -122,6 +122,19 @@ failed(const GError *error)
     return OCF_ERR_GENERIC;
 }
 
+static qm_timeouts
+timeouts(void)
+{
+    const char *given = g_getenv(QM_RESKEY "CRM_meta_timeout");
+    int64_t ms = TIMEOUT_MS;
+    qm_timeouts t;
+
+    if (given != NULL)
+        (void) qm__parse_number(given, 1, INT32_MAX, &ms);
+    qm__timeouts_for(ms, qm__now(), &t);
+    return t;
+}
+
 /* @ret_pid: as qm__lock_holder(): 0: it does not run. */
 static bool
 look(pid_t *ret_pid, GError **error)
@@ -200,7 +213,7 @@ static int
 start(void)
 {
     static const char *const argv[] = {DAEMON, NULL};
-    int64_t until = qm__deadline_in(START_TIME), again_at = 0;
+    int64_t until = timeouts().fallback, again_at = 0;
     g_autofree char *err = NULL;
     g_autoptr(GError) error = NULL, why = NULL;
     int code;
@@ -283,7 +296,7 @@ is_daemon(const char *pid)
 
 /* Asks it to end, then makes it; moves under way go on in their workers. */
 static void
-end(const char *pid)
+end(const char *pid, int64_t kill_at)
 {
     int fd = (int) syscall(SYS_pidfd_open,
                            (pid_t) g_ascii_strtoll(pid, NULL, 10), 0);
@@ -293,7 +306,7 @@ end(const char *pid)
         return; /* gone */
     if (is_daemon(pid)) {
         (void) syscall(SYS_pidfd_send_signal, fd, SIGTERM, NULL, 0);
-        if (poll(&p, 1, STOP_TIME / QM_MS / 2) == 0)
+        if (poll(&p, 1, qm__remaining_ms(kill_at)) == 0)
             (void) syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
     }
     (void) close(fd);
@@ -301,15 +314,18 @@ end(const char *pid)
 
 /* A failed stop would get the node fenced, which saves no guest either. */
 static void
-report_overlooked_guests(int64_t until)
+report_overlooked_guests(const qm_timeouts *t)
 {
+    const char *node = g_getenv(QM_SCHEDULED);
     g_autoptr(GError) why = NULL;
 
+    if (node == NULL)
+        return; /* run by hand, so no shutdown follows */
     do {
         g_clear_error(&why);
         (void) qm__lift_limits();
-    } while (!qm__overlooked_guests_report(until, &why) &&
-             qm__poll_again(LOOK_MS * QM_MS, until));
+    } while (!qm__overlooked_guests_report(node, t->fallback, t->end, &why) &&
+             qm__poll_again(LOOK_MS * QM_MS, t->end));
     if (why != NULL)
         qm__warning("cannot check that Pacemaker knows of each guest here: %s",
                     why->message);
@@ -318,21 +334,21 @@ report_overlooked_guests(int64_t until)
 static int
 stop(void)
 {
-    int64_t until = qm__deadline_in(STOP_TIME);
-    int64_t report_by = qm__deadline_in(REPORT_BY);
+    qm_timeouts t = timeouts();
+    int64_t kill_at = MIN(qm__deadline_in(TERM_TIME), t.storage);
     g_autoptr(GError) error = NULL;
     pid_t pid;
 
     qm__daemon_expect(false);
-    while ((!look(&pid, &error) || pid != 0) && !qm__passed(until)) {
+    while ((!look(&pid, &error) || pid != 0) && !qm__passed(t.work)) {
         g_clear_error(&error);
         (void) qm__lift_limits();
         QM_EACH_FILE (name, "/proc")
             if (g_ascii_isdigit(*name))
-                end(name);
+                end(name, kill_at);
         (void) poll(NULL, 0, LOOK_MS);
     }
-    report_overlooked_guests(report_by);
+    report_overlooked_guests(&t);
     if (error == NULL && pid != 0)
         g_set_error(&error, QM_ERROR, QM_ERROR_TIMEOUT,
                     "quickmigd does not stop");

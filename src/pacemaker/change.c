@@ -11,7 +11,6 @@
 
 #define CALL      (30 * QM_S)
 #define NODE_CALL (20 * QM_S)
-#define FAIL_CALL (5 * QM_S)
 
 bool
 qm__cib_apply(const char *xml, GError **error)
@@ -131,12 +130,13 @@ qm__resource_reprobe(const char *id, int64_t deadline, GError **error)
 }
 
 bool
-qm__resource_fail(const char *node, const char *resource, GError **error)
+qm__resource_fail(const char *node, const char *resource, int64_t deadline,
+                  GError **error)
 {
     const char *request[] = {"fail", node, resource, NULL};
 
     return qm__library_call(request, NULL, "report the failure to Pacemaker",
-                            qm__deadline_in(FAIL_CALL), NULL, error);
+                            deadline, NULL, error);
 }
 
 static bool

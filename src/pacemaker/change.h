@@ -37,7 +37,8 @@ bool qm__resource_refresh(const char *id, int64_t deadline, GError **error);
 /* The same for this resource only, not for its group. */
 bool qm__resource_reprobe(const char *id, int64_t deadline, GError **error);
 /* Marks the resource as failed on @node. */
-bool qm__resource_fail(const char *node, const char *resource, GError **error);
+bool qm__resource_fail(const char *node, const char *resource, int64_t deadline,
+                       GError **error);
 
 /* Sets a permanent node attribute; @value NULL deletes it. */
 bool

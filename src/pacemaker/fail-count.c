@@ -97,7 +97,8 @@ qm__failure_report(qm_failure_report *f, GError **error)
 {
     (void) count_begin(f->resource, f->node, qm__deadline_in(CALL), &f->before,
                        &f->uncounted); /* that is the result */
-    f->told = qm__resource_fail(f->node, f->resource, error);
+    f->told =
+        qm__resource_fail(f->node, f->resource, qm__deadline_in(CALL), error);
     return f->told;
 }
 

@@ -12,32 +12,37 @@
 #include "config.h"
 #include "base/log.h"
 #include "base/runtime.h"
+#include "base/timeouts.h"
 #include "engine/local.h"
 #include "engine/state/stop-request.h"
 #include "overlooked.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
-#include "pacemaker/cluster.h"
 #include "pacemaker/migration-history.h"
 #include "virt/vm.h"
 
+/* A needless report costs the guest a pause, and a missing one its memory. */
 static bool
-report(const char *resource, int64_t deadline, GError **error)
+report(const char *resource, const char *node, int64_t ask_until,
+       int64_t deadline, GError **error)
 {
-    g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cluster_open(deadline, &cluster, error) ||
-        !qm__cib_load(deadline, &cib, error))
+    if (qm__passed(ask_until))
+        qm__warning("%s has migrated to this node, and the CIB manager does "
+                    "not say whether Pacemaker knows: reporting a failure, so "
+                    "that it is saved",
+                    resource);
+    else if (!qm__cib_load(ask_until, &cib, error))
         return false;
-    if (!qm__arrival_is_overlooked(cib, resource,
-                                   qm__cluster_self(cluster)->name))
+    else if (!qm__arrival_is_overlooked(cib, resource, node))
         return true;
-    qm__warning("%s has migrated to this node, but Pacemaker takes it for "
-                "stopped here: reporting a failure, so that it is saved; "
-                "synchronize the nodes' clocks",
-                resource);
-    return qm__resource_fail(qm__cluster_self(cluster)->name, resource, error);
+    else
+        qm__warning("%s has migrated to this node, but Pacemaker takes it for "
+                    "stopped here: reporting a failure, so that it is saved; "
+                    "synchronize the nodes' clocks",
+                    resource);
+    return qm__resource_fail(node, resource, deadline, error);
 }
 
 /* The worker sets the marker before it takes over.  Until then its QEMU only
@@ -55,7 +60,8 @@ has_arrived(const uint8_t *uuid, qm_local *ret_vm)
 }
 
 bool
-qm__overlooked_guests_report(int64_t deadline, GError **error)
+qm__overlooked_guests_report(const char *node, int64_t ask_until,
+                             int64_t deadline, GError **error)
 {
     g_autoptr(GArray) uuids = NULL; /* QM_UUID_LEN bytes each */
 
@@ -65,7 +71,8 @@ qm__overlooked_guests_report(int64_t deadline, GError **error)
         const uint8_t *uuid = (const uint8_t *) uuids->data + i * QM_UUID_LEN;
         g_auto(qm_local) vm = {0};
 
-        if (has_arrived(uuid, &vm) && !report(vm.resource, deadline, error))
+        if (has_arrived(uuid, &vm) &&
+            !report(vm.resource, node, ask_until, deadline, error))
             return false;
     }
     return true;

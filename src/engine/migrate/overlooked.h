@@ -7,7 +7,9 @@
 #include <quickmig/error.h>
 
 /* Makes Pacemaker stop each VM that has migrated to this node without its
- * knowledge.  Pacemaker is not asked unless a guest awaits its migrate_from. */
-bool qm__overlooked_guests_report(int64_t deadline, GError **error);
+ * knowledge.  Pacemaker is not asked unless a guest awaits its migrate_from.
+ * After @ask_until, each such guest counts as overlooked. */
+bool qm__overlooked_guests_report(const char *node, int64_t ask_until,
+                                  int64_t deadline, GError **error);
 
 #endif
