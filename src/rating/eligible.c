@@ -98,13 +98,15 @@ check_devices(const qm_candidate *c)
 static char *
 check_networks(const qm_candidate *c)
 {
-    GStrv wanted = c->needs->networks;
+    GStrv active = c->host->networks, inactive = c->host->inactive_networks;
 
-    for (unsigned i = 0; wanted != NULL && wanted[i] != NULL; i++)
-        if (c->host->networks != NULL &&
-            !qm__strv_has(c->host->networks, wanted[i]))
-            return g_strdup_printf("libvirt network %s is not active here",
-                                   wanted[i]);
+    for (char **name = c->needs->networks; name != NULL && *name != NULL;
+         name++)
+        if (active != NULL && !qm__strv_has(active, *name))
+            return g_strdup_printf(
+                "libvirt network %s is not %s here", *name,
+                inactive != NULL && qm__strv_has(inactive, *name) ? "active"
+                                                                  : "defined");
     return NULL;
 }
 

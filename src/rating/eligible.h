@@ -20,10 +20,11 @@ typedef struct {
     GStrv types;     /* "kvm", "qemu" */
     GStrv emulators; /* whose machines these are */
     GStrv machines;
-    GStrv links;    /* network interfaces, bridges among them */
-    GStrv networks; /* active ones of libvirt's; NULL: not known */
-    bool hooks;     /* scripts run before a start: they may make networks, and
-                       huge pages */
+    GStrv links;             /* network interfaces, bridges among them */
+    GStrv networks;          /* active ones of libvirt's; NULL: not known */
+    GStrv inactive_networks; /* may be NULL */
+    bool hooks; /* scripts run before a start: they may make networks, and
+                   huge pages */
     char *cpus, *nodes;            /* "0-3"; NULL: not known */
     qm_pages pages[QM_PAGE_SIZES]; /* the last one's size is 0 */
     uint64_t page;                 /* the usual size, KiB */

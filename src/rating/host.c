@@ -68,6 +68,7 @@ qm__host_view_free(qm_host_view *view)
     g_strfreev(view->host.machines);
     g_strfreev(view->host.links);
     g_strfreev(view->host.networks);
+    g_strfreev(view->host.inactive_networks);
     g_free(view->host.cpus);
     g_free(view->host.nodes);
     g_free(view->cpu);
@@ -117,12 +118,11 @@ read_capabilities(virConnectPtr conn, box *b, GError **error)
 
 /* NULL: this libvirt has none to tell of. */
 static GStrv
-read_networks(virConnectPtr conn)
+read_networks(virConnectPtr conn, unsigned flags)
 {
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     virNetworkPtr *found = NULL;
-    int n = virConnectListAllNetworks(conn, &found,
-                                      VIR_CONNECT_LIST_NETWORKS_ACTIVE);
+    int n = virConnectListAllNetworks(conn, &found, flags);
 
     for (int i = 0; i < n; i++) {
         g_strv_builder_add(names, virNetworkGetName(found[i]));
@@ -286,7 +286,10 @@ ask(virConnectPtr conn, box *b, GError **error)
     if (!read_capabilities(conn, b, error))
         return false;
     read_versions(conn, b->view->facts);
-    b->view->host.networks = read_networks(conn);
+    b->view->host.networks =
+        read_networks(conn, VIR_CONNECT_LIST_NETWORKS_ACTIVE);
+    b->view->host.inactive_networks =
+        read_networks(conn, VIR_CONNECT_LIST_NETWORKS_INACTIVE);
     QM_EACH_IN (const question, q, b->asked) {
         g_ptr_array_add(b->view->cpu_problems, cpu_problem(conn, b, q));
         look_at_guest(conn, b, q);

@@ -95,7 +95,7 @@ networks() {
     say "--- a network, its port group and bridge, and nested nwfilters"
     refer "<interface type='network'><source network='lan' portgroup='g'/>
         <filterref filter='outer'/></interface>"
-    refused 'network lan is not active'
+    refused 'network lan is not defined'
     on n2 ip link add br7 type bridge
     define net "$lan</network>"
     on n2 virsh -q net-start lan >/dev/null

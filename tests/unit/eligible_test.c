@@ -102,7 +102,10 @@ test_certain(void **state)
     expect(&s, CERTAIN, "pc-q35-9.0");
     begin(&s), s.needs.bridges = br9, expect(&s, CERTAIN, "no bridge br9");
     begin(&s), s.needs.devices = eth9, expect(&s, CERTAIN, "device eth9");
-    begin(&s), s.needs.networks = guests, expect(&s, CERTAIN, "network guests");
+    begin(&s), s.needs.networks = guests,
+               expect(&s, CERTAIN, "network guests is not defined");
+    s.host.inactive_networks = guests,
+    expect(&s, CERTAIN, "network guests is not active");
     begin(&s), s.c.cpu = &cpu, expect(&s, CERTAIN, "CPU: no avx512");
     begin(&s), s.c.storage_problem = "no LUN", expect(&s, CERTAIN, "no LUN");
 }

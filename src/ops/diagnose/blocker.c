@@ -125,7 +125,8 @@ static const struct {
 } host_fixes[] = {
     {"network " NAME " is not active",
      "virsh net-start \\3 && virsh net-autostart \\3   # on \\1"},
-    {"network " NAME " is not defined here",
+    {"(?|network " NAME
+     " is not defined here|no network with matching name " NAME ")",
      "virsh net-define \\3.xml && virsh net-start \\3 && virsh net-autostart "
      "\\3   # on "
      "\\1, with the output of virsh net-dumpxml on another node" OR_MAP},
