@@ -108,7 +108,9 @@ cli_check_ungated(cli_examination *x)
             !has_lun(x->patient, id) ? NULL
             : qm__vm_params(look->target)->reserve_disks
                 ? g_strdup_printf("quickmig move %s   # reserves them", id)
-                : g_strdup_printf("quickmig set %s reserve_disks=true", id));
+                : g_strdup_printf(
+                      "quickmig set %s reserve_disks=true && quickmig move %s",
+                      id, id));
     }
 }
 

@@ -139,6 +139,15 @@ owned_here(const cli_patient *p, const qm_vm_report *look)
            strcmp(look->record.owner.name, p->self) == 0;
 }
 
+/* Makes Pacemaker probe it here, and run its monitor.  A cleanup does that only
+ * after a failure. */
+static char *
+refresh_command(const cli_patient *p, const char *resource)
+{
+    return g_strdup_printf("crm_resource --refresh --resource %s --node %s",
+                           resource, cli_self_name(p));
+}
+
 static void
 check_gate(cli_examination *x, const qm_vm_report *look,
            const qm_gate_report *gate)
@@ -150,15 +159,12 @@ check_gate(cli_examination *x, const qm_vm_report *look,
                  g_strdup_printf("the gate of its disk %s is not running: the "
                                  "guest's I/O is blocked",
                                  gate->disk),
-                 g_strdup_printf("crm_resource --cleanup --resource %s   # the "
-                                 "monitor repairs it, or restarts the VM",
-                                 resource));
+                 refresh_command(x->patient, resource));
     else if (gate->status.state == QM_GATE_FENCED)
-        cli_find(
-            x, CLI_ERROR, resource,
-            g_strdup_printf("the gate of its disk %s is fenced: %s", gate->disk,
-                            gate->status.reason),
-            g_strdup_printf("crm_resource --cleanup --resource %s", resource));
+        cli_find(x, CLI_ERROR, resource,
+                 g_strdup_printf("the gate of its disk %s is fenced: %s",
+                                 gate->disk, gate->status.reason),
+                 refresh_command(x->patient, resource));
     else if (gate->status.state == QM_GATE_RECONNECTING)
         cli_find(x, CLI_ERROR, resource,
                  g_strdup_printf("the storage of its disk %s does not answer: "
@@ -248,6 +254,17 @@ check_copy(cli_examination *x, const qm_vm_report *look,
                                  look->target->resource));
 }
 
+/* A probe leaves a copy that somebody has brought from another node. */
+static char *
+remove_copy_command(const cli_patient *p, const char *resource,
+                    const qm_inventory_domain *d)
+{
+    g_auto(qm_copy_state) state = {0};
+
+    return qm__copy_state_read(d->uuid, &state) ? refresh_command(p, resource)
+                                                : undefine_command(p, d);
+}
+
 static void
 check_definition(cli_examination *x, const qm_vm_report *look,
                  const qm_inventory_domain *d)
@@ -278,13 +295,11 @@ check_definition(cli_examination *x, const qm_vm_report *look,
                (look->sources == NULL ||
                 g_strcmp0(qm__idle_holder(&look->record, look->sources),
                           self) != 0)) {
-        cli_find(
-            x, CLI_INFO, id,
-            g_strdup_printf("libvirt on %s still has its working copy, "
-                            "which cannot be started",
-                            self),
-            g_strdup_printf("crm_resource --refresh --resource %s --node %s",
-                            id, self));
+        cli_find(x, CLI_INFO, id,
+                 g_strdup_printf("libvirt on %s still has its working copy, "
+                                 "which cannot be started",
+                                 self),
+                 remove_copy_command(x->patient, id, d));
     }
 }
 
