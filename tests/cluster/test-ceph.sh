@@ -12,6 +12,8 @@
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/cluster/tools.sh
+. "$(dirname "$0")/tools.sh"
 # shellcheck source=tests/cluster/pools.sh
 . "$(dirname "$0")/pools.sh"
 # shellcheck source=tests/cluster/ceph.sh
@@ -155,6 +157,17 @@ rejoin() {
     lab heal "$OLD"
     lab start "$OLD"
     cluster_idle
+}
+
+# The fenced client's node has rebooted.
+unblock() {
+    local fix address
+    fix=$(fix_of n1 rbd-disks long-lived)
+    [[ -n $fix ]] || die "doctor does not mention the blocklist"
+    for address in $(blocklist); do
+        on sw env CEPH_CONF="$CEPH/ceph.conf" sh -ec "${fix/ADDRESS/$address}"
+    done
+    eventually "the finding stays after: $fix" is_false has_fix n1 rbd-disks long-lived
 }
 
 # Without Pacemaker and quickmigd, only the blocklist stops the guest's writes.
@@ -378,9 +391,9 @@ else
     step migrate
     with_all step in_place
     step false_fencing
-    for name in rejoin direct unrecorded frozen rejoin frozen_long rejoin \
-        lagging_osd rejoin no_monitor wrong_key rollback drain vault_moves \
-        full_pool; do
+    for name in rejoin unblock direct unrecorded frozen rejoin frozen_long \
+        rejoin lagging_osd rejoin no_monitor wrong_key rollback drain \
+        vault_moves full_pool; do
         with_all step "$name"
     done
 fi

@@ -11,6 +11,8 @@ set -euo pipefail
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/cluster/rating.sh
 . "$(dirname "$0")/rating.sh"
+# shellcheck source=tests/cluster/tools.sh
+. "$(dirname "$0")/tools.sh"
 
 VMS="web plain pinned"
 
@@ -105,6 +107,7 @@ evacuation() {
     for vm in $VMS; do vm_same_boot "$vm"; done
     [[ $(vm_node plain) == n1 && $(vm_node pinned) == n1 ]] ||
         die "moved: $(on n1 crm_mon -1)"
+    follow n1 uplinks 'plain: its network is down'
 }
 
 failover() {

@@ -12,7 +12,7 @@
 #   eventually WHAT COMMAND...                  waits for it, or fails the test
 #   prints PATTERN COMMAND...                   its output, with errors, matches
 #   refuses CODE PATTERN COMMAND...             exits so, and prints that
-#   follow NODE CHECK                           pastes doctor's fix, which ends its finding
+#   follow NODE CHECK [TEXT]                    pastes doctor's fix, which ends its finding
 #   stored NAME PATTERN                         the vault's XML matches
 #   move_away NAME / fail_over NAME             set LEFT to its former node
 #   hang_backup COMMAND [OPTION...]             backs up web on n1 to $BACKUP, in the
@@ -71,17 +71,22 @@ eventually() {
     LAB_POLL=0.5 lab_wait_until 30 "${@:2}" || die "$1"
 }
 
-fix_of() { # NODE CHECK
-    { on "$1" quickmig doctor --json || true; } |
-        jq -r --arg check "$2" '[.findings[] | select(.check == $check).fix][0] // ""'
+fix_of() { # NODE CHECK [TEXT]
+    { on "$1" quickmig doctor --json || true; } | jq -r --arg check "$2" --arg text "${3:-}" \
+        '[.findings[] | select(.check == $check and ("\(.subject): \(.text)" | test($text))).fix][0] // ""'
+}
+
+has_fix() {
+    [[ -n $(fix_of "$@") ]]
 }
 
 follow() {
     local fix
     fix=$(fix_of "$@")
-    [[ -n $fix ]] || die "doctor has no fix for $2"
-    on "$1" sh -c "$fix" || die "the fix fails: $fix"
-    [[ -z $(fix_of "$@") ]] || die "the finding stays after: $fix"
+    [[ -n $fix ]] || die "doctor has no fix for ${*:2}"
+    say "$1: $fix"
+    on "$1" env -C /run sh -c "$fix" || die "the fix fails: $fix"
+    eventually "the finding stays after: $fix" is_false has_fix "$@"
 }
 
 prints() {

@@ -202,7 +202,8 @@ def restore(vm, index=None):
     kept = vm.quickmig(*command)["kept"]
     require(bool(kept) == vm.keeps_old_data and all(map(vm.has_file, kept)),
             f"it claims to keep {kept}")
-    vm.quickmig("restore", vm.name, "--delete-old")
+    if kept:
+        vm.follow("has kept its old files")
     require(not any(map(vm.has_file, kept)), "old files are left")
     vm.disks = vm.after_return(moment)
     vm.snapshots = vm.snapshots if vm.keeps_snapshots else {}
