@@ -675,6 +675,14 @@ tests_unit_lun_lanes_test_SOURCES = \
 tests_unit_lun_lanes_test_LDADD = \
 	src/libqmcore.la $(CMOCKA_LIBS) $(LIBISCSI_LIBS)
 
+check_PROGRAMS += tests/unit/vault_lun_image_test
+TESTS += tests/unit/vault_lun_image_test
+tests_unit_vault_lun_image_test_SOURCES = \
+	tests/unit/vault_lun_image_test.c \
+	tests/unit/fake_lun.h
+tests_unit_vault_lun_image_test_LDADD = \
+	src/libqmcore.la $(CMOCKA_LIBS) $(LIBISCSI_LIBS)
+
 check_PROGRAMS += tests/unit/references_test
 TESTS += tests/unit/references_test
 tests_unit_references_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
