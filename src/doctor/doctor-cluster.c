@@ -15,6 +15,21 @@
 #define SLOW_TO_SEE 30000 /* ms: a dead node should be noticed sooner */
 #define TOO_FAST    1000  /* ms: a busy node is taken for dead */
 
+/* systemd restarts it, and it adopts the other daemons. */
+#define KILL_PACEMAKERD "systemctl kill --kill-who=main --signal=KILL pacemaker"
+
+/* pacemakerd itself restarts a daemon that hangs. */
+static const char *
+fix_for_no_answer(const GError *error)
+{
+    if (g_error_matches(error, QM_ERROR, QM_ERROR_AUTH))
+        return "sudo quickmig doctor";
+    if (g_error_matches(error, QM_ERROR, QM_ERROR_TIMEOUT))
+        return "timeout 30 crmadmin --pacemakerd || " KILL_PACEMAKERD
+               "   # restarts pacemakerd if it hangs; VMs keep running";
+    return "systemctl start pacemaker";
+}
+
 void
 cli_check_cluster(cli_examination *x)
 {
@@ -26,9 +41,7 @@ cli_check_cluster(cli_examination *x)
             g_strdup_printf("%s: nothing about the cluster could be checked",
                             p->cluster_error != NULL ? p->cluster_error->message
                                                      : "no cluster"),
-            g_strdup(g_error_matches(p->cluster_error, QM_ERROR, QM_ERROR_AUTH)
-                         ? "sudo quickmig doctor"
-                         : "systemctl start pacemaker"));
+            g_strdup(fix_for_no_answer(p->cluster_error)));
         return;
     }
     if (!p->monitor->dc)
@@ -281,8 +294,8 @@ cli_check_attributes(cli_examination *x)
             g_strdup("pacemaker-attrd does not run there, and Pacemaker "
                      "does not start it again: VMs cannot be started on "
                      "this node, and it cannot leave the cluster"),
-            g_strdup("systemctl kill --kill-who=main --signal=KILL pacemaker   "
-                     "# on that node: systemd restarts pacemakerd, which "
+            g_strdup(KILL_PACEMAKERD
+                     "   # on that node: systemd restarts pacemakerd, which "
                      "starts what is missing; VMs keep running"));
     }
 }

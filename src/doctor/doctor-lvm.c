@@ -68,14 +68,17 @@ static void
 check_volume(cli_examination *x, const cli_volume *v, const qm_carrier *c)
 {
     if (v->guard == QM_VG_UNGUARDED)
-        cli_find(x, CLI_ERROR, v->resource,
-                 g_strdup_printf("volume group %s has no locking: nodes that "
-                                 "share it can give the same extents to two "
-                                 "volumes, which destroys both",
-                                 v->group),
-                 g_strdup_printf("vgchange --locktype dlm %s   # with its VMs "
-                                 "off; see the guide to shared LVM",
-                                 v->group));
+        cli_find(
+            x, CLI_ERROR, v->resource,
+            g_strdup_printf("volume group %s has no locking: nodes that "
+                            "share it can give the same extents to two "
+                            "volumes, which destroys both",
+                            v->group),
+            g_strdup_printf("vg=%s; vgchange -an $vg && vgchange --locktype "
+                            "dlm $vg && vgchange --lockstart $vg && vgchange "
+                            "-asy $vg   # with its VMs off, and inactive on "
+                            "the other nodes; see the guide to shared LVM",
+                            v->group));
     else if (c == NULL || !c->shared)
         cli_find(x, CLI_ERROR, v->resource,
                  g_strdup_printf("no resource activates %s/%s in shared mode: "

@@ -248,9 +248,10 @@ host_is_cured() { # CHECK
     ! host_finds "$1" && ! host_finds libvirt
 }
 
-host_fix() { # CHECK: also of what is only information
+host_fix() { # CHECK [FILTER]: without a filter, also of what is only information
     host_doctor
-    jq -re --arg check "$1" '.findings[] | select(.check == $check).fix' "$TMPDIR/doctor"
+    jq -re --arg check "$1" ".findings[] | select(.check == \$check and ${2:-true}).fix" \
+        "$TMPDIR/doctor"
 }
 
 host_damage() { # CHECK LINE [FORMAT]
@@ -261,10 +262,8 @@ host_damage() { # CHECK LINE [FORMAT]
 
 host_follow() { # CHECK [FORMAT]
     local fixes
-    host_doctor
-    host_finds "$1" || fail "doctor does not find $1: $(<"$TMPDIR/doctor")"
-    fixes=$(jq -r --arg check "$1" '.findings[] |
-        select(.check == $check and .severity != "info").fix' "$TMPDIR/doctor")
+    fixes=$(host_fix "$1" '.severity != "info"') ||
+        fail "doctor does not find $1: $(<"$TMPDIR/doctor")"
     # shellcheck disable=SC2059 # the caller's format
     printf -v fixes "${2:-%s}" "$fixes"
     echo "$fixes"

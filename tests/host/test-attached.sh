@@ -88,6 +88,27 @@ unprotect_it() {
     ! is_reserved || fail "its disk is still reserved"
 }
 
+# The LUN of the former vault becomes that of another VM, which reaches it by its URL.
+foreign_reservation() {
+    local url=iscsi://$TGT_PORTAL/$LUNS/2
+    VM=db DISK=/dev/vdd at n1 vm_define
+    works n1 sh -c "virsh dumpxml db >db.xml && quickmig vault create $url --xml db.xml --force"
+    works n1 quickmig protect db --vault "$url" --stopped --force
+    wait_until 20 on n2 sg_turs "$VAULT" || fail "the unit attentions do not end"
+    at n2 host_damage reservations "pr() { sg_persist --out \"\$@\" $VAULT; }
+        pr --register-ignore --param-sark=0x1234; pr --clear --param-rk=0x1234
+        pr --register-ignore --param-sark=0x1234; pr --reserve --param-rk=0x1234 --prout-type=1" \
+        "sg_persist() { command sg_persist \"\${@/DEVICE/$VAULT}\"; }\n%s"
+}
+
+unreserved_disk() {
+    works n1 quickmig set web reserve_disks=false
+    works n1 quickmig move web n2
+    works n1 sh -ec "$(at n1 host_fix ungated-disks)"
+    same_boot n1
+    ! at n1 host_fix ungated-disks || fail "doctor's fix does not help"
+}
+
 luns_start
 pair_ready
 on_both luns_seen
@@ -99,6 +120,8 @@ step "look at it"
 look_at_it
 step "move it, and back"
 moves
+step "a disk that is not reserved"
+unreserved_disk
 step "its host dies"
 host_dies n1
 step "the fence device lies"
@@ -108,5 +131,7 @@ unprotect_it
 "$QM_SRC/tests/lab/disklog" "$TMPDIR/web.img" >"$TMPDIR/disklog" ||
     fail "the disk log is broken: $(<"$TMPDIR/disklog")"
 [[ $(jq '.boots | length' "$TMPDIR/disklog") -eq 3 ]] || fail "$(<"$TMPDIR/disklog")"
+step "a foreign reservation"
+foreign_reservation
 echo "shown: LUNs of hosts: in a cluster: 2 moves with memory, 2 takeovers, one of them" \
     "from a host that lives on"

@@ -61,6 +61,7 @@ host_install
 host_damage libvirt 'systemctl stop libvirtd{,-ro,-admin}.socket libvirtd'
 host_damage libvirt-daemons 'systemctl disable libvirtd.{service,socket}'
 host_damage cluster 'systemctl stop pacemaker'
+host_damage cluster 'pkill -STOP -x pacemakerd'
 
 step "protect a VM"
 on_host quickmig protect web --vault "$VAULT" || fail "not protected"

@@ -101,7 +101,8 @@ host_up
 on_host sh -ec "cibadmin --delete --xml-text '<node id=\"2\"/>'
     stonith_admin --confirm node2" || fail "node2 is not removed"
 STOP='systemctl stop pacemaker corosync; while pgrep -x sbd; do sleep 1; done'
-START='systemctl start pacemaker; until crm_mon -1 | grep -q "DC: node1"; do sleep 1; done'
+START='systemctl start pacemaker
+    timeout 400 sh -c "until crm_mon -1 | grep -q DC:.node1; do sleep 1; done"'
 host_damage sbd 'crm_attribute --name stonith-timeout --update 20s'
 host_damage sbd 'crm_attribute --name stonith-timeout --update 60s
     crm_attribute --name stonith-watchdog-timeout --update 30s'
