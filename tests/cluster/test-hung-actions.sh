@@ -12,7 +12,8 @@ set -euo pipefail
 # shellcheck source=tests/cluster/pools.sh
 . "$(dirname "$0")/pools.sh"
 
-GUEST=(--tick 1000 --disk 1000)
+# A quick migration would pause the guest at once, and a failover may wait for a paused one.
+GUEST=(--tick 1000 --disk 1000 --live-safe)
 LIMIT=$(($(patient 25) + 15)) # seconds, beside other labs; sim/hung-actions checks the 15 s
 VM=db
 
