@@ -94,8 +94,8 @@ foreign_reservation() {
     VM=db DISK=/dev/vdd at n1 vm_define
     works n1 sh -c "virsh dumpxml db >db.xml && quickmig vault create $url --xml db.xml --force"
     works n1 quickmig protect db --vault "$url" --stopped --force
-    wait_until 20 on n2 sg_turs "$VAULT" || fail "the unit attentions do not end"
-    at n2 host_damage reservations "pr() { sg_persist --out \"\$@\" $VAULT; }
+    wait_until 20 on n1 sg_turs "$VAULT" || fail "the unit attentions do not end"
+    at n1 host_damage reservations "pr() { sg_persist --out \"\$@\" $VAULT; }
         pr --register-ignore --param-sark=0x1234; pr --clear --param-rk=0x1234
         pr --register-ignore --param-sark=0x1234; pr --reserve --param-rk=0x1234 --prout-type=1" \
         "sg_persist() { command sg_persist \"\${@/DEVICE/$VAULT}\"; }\n%s"
