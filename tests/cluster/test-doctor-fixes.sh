@@ -133,6 +133,28 @@ missing_network() {
     eventually "the edit is not stored" is_false stored web "network=.lan"
 }
 
+boot_with() { # DEVICE
+    on n1 quickmig poweroff web
+    sed "s|</devices>|$1&|" "$QM_LAB_DIR/web.xml" |
+        on n1 quickmig vault edit web --no-check --xml /dev/stdin
+    on n1 quickmig start web
+}
+
+# A start would activate a pool of type dir by itself.
+inactive_pool() {
+    local node
+    for node in $NODES; do
+        on "$node" sh -ec 'mkdir /run/pool; truncate -s 1M /run/pool/cd
+            mkfs.ext4 -qd /run/pool /run/pool.img 8M
+            virsh -q "pool-define-as p fs --source-dev /run/pool.img --target /run/pool; pool-start p"'
+    done
+    boot_with "<disk type='volume'><source pool='p' volume='cd'/><target dev='vdb'/><readonly/></disk>"
+    on "$(other_node web)" sh -c 'virsh -q pool-destroy p && umount /run/pool' # libvirt leaves a loop mount
+    follow_on_other_node 'storage pool p is not active'
+    boot_with ''
+    for node in $NODES; do on "$node" virsh -q 'pool-destroy p; pool-undefine p'; done
+}
+
 lone_node() {
     vm_remember web
     lab kill n1
@@ -162,7 +184,8 @@ on n1 quickmig protect web --xml "$QM_LAB_DIR/web.xml" --vault "$(vm_lun web-vau
 cluster_idle
 guest_wait_ticks web 2 60 || die "web does not tick"
 [[ $# -gt 0 ]] || set -- second_copy left_working_copy local_snapshot local_disk dead_gate \
-    fenced_gate crashed_guest foreign_owner missing_network lone_node started_outside
+    fenced_gate crashed_guest foreign_owner missing_network inactive_pool lone_node \
+    started_outside
 for step; do
     say "--- $step"
     "$step"
