@@ -12,8 +12,7 @@ set -euo pipefail
 # shellcheck source=tests/cluster/pools.sh
 . "$(dirname "$0")/pools.sh"
 
-# A quick migration would pause the guest at once, and a failover may wait for a paused one.
-GUEST=(--tick 1000 --disk 1000 --live-safe)
+GUEST=(--tick 1000 --disk 1000)
 LIMIT=$(($(patient 25) + 15)) # seconds, beside other labs; sim/hung-actions checks the 15 s
 VM=db
 
@@ -74,7 +73,10 @@ save_loses_its_target() {
 }
 
 # A stop would cost this guest its memory.  The node that it came from is probed, too.
+# It migrates live: db would be paused at once, and a failover may wait for a paused guest.
 migration_loses_its_target() {
+    local VM=app
+    vm_create "$VM" lun -- "${GUEST[@]}" --live-safe
     vm_start "$VM"
     vm_move "$VM" "$SPARE"
     prepare
@@ -85,7 +87,7 @@ migration_loses_its_target() {
     lab target thaw
     ends_as RUNNING
     vm_wait_node "$VM" "$DC"
-    on "$DC" quickmig set "$VM" stop_action=save
+    on "$DC" quickmig poweroff "$VM"
 }
 
 libvirt_hangs() {
