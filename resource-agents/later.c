@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/spawn.h"
 #include "agent.h"
 #include "launch.h"
 #include "engine/give-way.h"
@@ -27,13 +28,6 @@
 #define LATER      "QM_START_LATER"
 #define BEGIN_TIME (10 * QM_S) /* until it has the VM's lock */
 #define LOOK_AGAIN (10 * QM_MS)
-
-/* Pacemaker ends an action's process group. */
-static void
-leave_group(gpointer data)
-{
-    (void) setsid();
-}
 
 static bool
 spawn(const char *action, GPid *ret_pid, GError **error)
@@ -49,7 +43,7 @@ spawn(const char *action, GPid *ret_pid, GError **error)
         "/", argv, environment,
         G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_FILE_AND_ARGV_ZERO |
             G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL,
-        leave_group, NULL, ret_pid, error);
+        qm__leave_group, NULL, ret_pid, error);
 }
 
 /* From then on a monitor finds it.  The deadline is short: its time here is

@@ -324,11 +324,13 @@ report_overlooked_guests(const qm_timeouts *t)
     do {
         g_clear_error(&why);
         (void) qm__lift_limits();
-    } while (!qm__overlooked_guests_report(node, t->fallback, t->end, &why) &&
-             qm__poll_again(LOOK_MS * QM_MS, t->end));
-    if (why != NULL)
-        qm__warning("cannot check that Pacemaker knows of each guest here: %s",
-                    why->message);
+    } while (!qm__overlooked_guests_report(node, t->storage, t->work, &why) &&
+             qm__poll_again(LOOK_MS * QM_MS, t->work));
+    if (why == NULL)
+        return;
+    qm__warning("cannot check that Pacemaker knows of each guest here: %s",
+                why->message);
+    qm__overlooked_guests_save(t->end);
 }
 
 static int

@@ -415,3 +415,9 @@ qm__spawn_failed(const char *tool, const char *what, int code, const char *text,
     return qm__fail(error, QM_ERROR_IO, "%s: cannot %s: %s (exit %d)", tool,
                     what, *said != '\0' ? said : "no reason given", code);
 }
+
+void
+qm__leave_group(gpointer unused)
+{
+    (void) setsid();
+}

@@ -43,6 +43,9 @@ bool qm__spawn_tied(const char *const *argv, int64_t deadline, int *ret_exit,
 bool qm__spawn_tied_in(char **environment, const char *const *argv,
                        int64_t deadline, int *ret_exit, char **ret_out,
                        char **ret_err, GError **error);
+/* For g_spawn_async(): the child outlives an action, whose process group
+ * Pacemaker ends. */
+void qm__leave_group(gpointer unused);
 /* A file without a name that holds @input, to be read from its beginning.  -1:
  * see errno. */
 int qm__input_file(const char *input);

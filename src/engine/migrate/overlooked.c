@@ -8,10 +8,15 @@
  * A node shuts down after quickmigd's stop.  A failure that is reported during
  * that stop aborts the transition, and the next one stops the VM first.  A
  * probe would not do: Pacemaker does not wait for one before a shutdown.
+ * If Pacemaker takes no report, the VM's stop is run without it.
  */
 #include "config.h"
+#include <sys/wait.h>
+#include <unistd.h>
+#include "base/daemon.h"
 #include "base/log.h"
 #include "base/runtime.h"
+#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "engine/local.h"
 #include "engine/state/stop-request.h"
@@ -20,6 +25,10 @@
 #include "pacemaker/cib.h"
 #include "pacemaker/migration-history.h"
 #include "virt/vm.h"
+
+#define AGENT      QM_LIBEXECDIR "/quickmig/VirtualMachine"
+#define SAVE_MS    "3600000" /* nobody kills this stop */
+#define LOOK_AGAIN (50 * QM_MS)
 
 /* A needless report costs the guest a pause, and a missing one its memory. */
 static bool
@@ -59,21 +68,71 @@ has_arrived(const uint8_t *uuid, qm_local *ret_vm)
             qm__same(arriving, QM_ARRIVING_WITHOUT_IMAGE));
 }
 
-bool
-qm__overlooked_guests_report(const char *node, int64_t ask_until,
-                             int64_t deadline, GError **error)
+/* The resources whose guests await their migrate_from here. */
+static bool
+find_arrivals(GStrv *ret_resources, GError **error)
 {
+    g_autoptr(GStrvBuilder) found = g_strv_builder_new();
     g_autoptr(GArray) uuids = NULL; /* QM_UUID_LEN bytes each */
 
     if (!qm__vm_processes(&uuids, error))
         return false;
     for (guint i = 0; i < uuids->len; i++) {
-        const uint8_t *uuid = (const uint8_t *) uuids->data + i * QM_UUID_LEN;
         g_auto(qm_local) vm = {0};
 
-        if (has_arrived(uuid, &vm) &&
-            !report(vm.resource, node, ask_until, deadline, error))
-            return false;
+        if (has_arrived((const uint8_t *) uuids->data + i * QM_UUID_LEN, &vm))
+            g_strv_builder_add(found, vm.resource);
     }
+    *ret_resources = g_strv_builder_end(found);
     return true;
+}
+
+bool
+qm__overlooked_guests_report(const char *node, int64_t ask_until,
+                             int64_t deadline, GError **error)
+{
+    g_auto(GStrv) resources = NULL;
+
+    if (!find_arrivals(&resources, error))
+        return false;
+    for (char **r = resources; *r != NULL; r++)
+        if (!report(*r, node, ask_until, deadline, error))
+            return false;
+    return true;
+}
+
+/* The agent finds the vault and the secret in this node's note of the VM. */
+static void
+begin_save(const char *resource)
+{
+    char agent[] = AGENT, stop[] = "stop";
+    char *argv[] = {agent, stop, NULL};
+    g_auto(GStrv) env = qm__reporter_environment();
+    g_autoptr(GError) why = NULL;
+
+    qm__warning("%s has migrated to this node, and Pacemaker takes no report "
+                "of that: saving the guest",
+                resource);
+    env = g_environ_setenv(env, "OCF_RESOURCE_INSTANCE", resource, TRUE);
+    env = g_environ_setenv(env, "OCF_RESKEY_stop_action", "save", TRUE);
+    env = g_environ_setenv(env, "OCF_RESKEY_CRM_meta_timeout", SAVE_MS, TRUE);
+    if (!g_spawn_async("/", argv, env,
+                       G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_STDOUT_TO_DEV_NULL |
+                           G_SPAWN_STDERR_TO_DEV_NULL,
+                       qm__leave_group, NULL, NULL, &why))
+        qm__error("%s cannot be saved: %s", resource, why->message);
+}
+
+void
+qm__overlooked_guests_save(int64_t deadline)
+{
+    g_auto(GStrv) resources = NULL;
+
+    if (!find_arrivals(&resources, NULL) || resources[0] == NULL)
+        return;
+    for (char **r = resources; *r != NULL; r++)
+        begin_save(*r);
+    while (waitpid(-1, NULL, WNOHANG) >= 0 &&
+           qm__poll_again(LOOK_AGAIN, deadline))
+        ;
 }
