@@ -6,12 +6,13 @@
 #include "base/timeouts.h"
 
 void
-qm__clocks_answer(qm_peer *peer, const qm_message *m)
+qm__clocks_answer(qm_peer *peer, uint32_t self, const qm_message *m)
 {
     qm_message answer = {.kind = QM_MESSAGE_TIME,
                          .time = {.question = m->time.question}};
 
-    if (m->kind != QM_MESSAGE_ASK_TIME)
+    if (m->kind != QM_MESSAGE_ASK_TIME ||
+        (m->job.source != 0 && m->job.source != self))
         return;
     answer.time.now_us = (uint64_t) g_get_real_time();
     qm__peer_send(peer, &answer);

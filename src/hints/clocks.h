@@ -20,8 +20,9 @@ typedef struct {
 /* @ret_clocks: qm_clock, of those that have answered before @deadline.  IO,
  * TIMEOUT: corosync is not there. */
 bool qm__clocks_ask(int64_t deadline, GArray **ret_clocks, GError **error);
-/* In quickmigd: answers, if that is the question. */
-void qm__clocks_answer(qm_peer *peer, const qm_message *message);
+/* In quickmigd: answers, if that is the question.  One that names a source is
+ * for that node alone. */
+void qm__clocks_answer(qm_peer *peer, uint32_t self, const qm_message *message);
 
 /* Pure: an answer to what was asked at @asked, which came at @now: wall clock
  * here, µs. */

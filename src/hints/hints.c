@@ -182,7 +182,9 @@ sample_clock(qm_hints *h, int64_t deadline, qm_clock *best)
 {
     struct pollfd p = {.fd = qm__hints_fd(h), .events = POLLIN};
     uint64_t question = g_random_int();
-    qm_message m = {.kind = QM_MESSAGE_ASK_TIME, .time.question = question};
+    qm_message m = {.kind = QM_MESSAGE_ASK_TIME,
+                    .job.source = h->job.source,
+                    .time.question = question};
     int64_t asked = g_get_real_time();
 
     qm__peer_send(h->peer, &m);

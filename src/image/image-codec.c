@@ -29,18 +29,22 @@ next_step(const qm_codec_choice *c, const qm_codec_round *r)
     if (on && r->waited < r->elapsed / 16 &&
         r->compressing > r->elapsed / 3 * 2)
         return c->step - (c->step > 0 || c->full_lately == 0);
-    return c->step + (c->link_full && r->waited > r->compressing &&
+    return c->step + (c->link_full &&
+                      (c->step < 0 || r->waited > r->compressing) &&
                       DEFAULT + c->step + 1 < (int) G_N_ELEMENTS(levels));
 }
 
-/* A step that made it slower is taken back, and tried less and less often. */
+/* A step that made it slower is taken back, and tried less and less often.  On
+ * a link that stays full, only other memory can have slowed a higher level. */
 void
 qm__codec_judge(qm_codec_choice *c, const qm_codec_round *r)
 {
     double speed = (double) r->raw / (double) MAX(r->elapsed, 1);
-    bool worse = c->step != c->last_step && speed < c->last_speed * 0.9;
+    bool full = r->waited > r->elapsed / 4;
+    bool worse = c->step != c->last_step && speed < c->last_speed * 0.9 &&
+                 !(full && c->step > c->last_step);
 
-    c->link_full = r->waited > r->elapsed / 4;
+    c->link_full = full;
     c->full_lately =
         c->link_full ? LATELY : c->full_lately - (c->full_lately > 0);
     c->last_speed = speed;

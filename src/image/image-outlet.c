@@ -7,11 +7,8 @@
  */
 #include "config.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 #include "base/fail.h"
 #include "image-crew.h"
 #include "image-outlet.h"
@@ -20,7 +17,6 @@
 
 struct qm_outlet {
     int fd;
-    bool is_pipe;
     /* under the crew's lock */
     qm_crew crew;
     GError *failed;
@@ -92,35 +88,14 @@ open_one(const qm_delivery *d, qm_unpack_room *room, const uint8_t **ret_raw,
                             error);
 }
 
-/* Copies what fits into the thread's own pipe, while others have the turn. */
-static uint32_t
-put_aside(int side, const uint8_t *data, uint32_t length)
-{
-    uint32_t aside = 0;
-
-    while (side >= 0 && aside < length) {
-        ssize_t n = write(side, data + aside, length - aside);
-
-        if (n < 0 && errno != EINTR)
-            break; /* full */
-        if (n > 0)
-            aside += (uint32_t) n;
-    }
-    return aside;
-}
-
-/* With the turn: @aside bytes out of the pipe, then the rest.  false without an
- * error: given up. */
+/* With the turn.  false without an error: given up. */
 static bool
-hand_on(qm_outlet *o, int side, uint32_t aside, const uint8_t *data,
-        uint32_t length, GError **error)
+hand_on(qm_outlet *o, const uint8_t *data, uint32_t length, GError **error)
 {
     uint32_t done = 0;
 
     while (done < length) {
-        ssize_t n = done < aside ? splice(side, NULL, o->fd, NULL, aside - done,
-                                          SPLICE_F_MOVE | SPLICE_F_NONBLOCK)
-                                 : write(o->fd, data + done, length - done);
+        ssize_t n = qm__pages_write(o->fd, data + done, length - done);
 
         if (n >= 0) {
             done += (uint32_t) n;
@@ -140,16 +115,12 @@ static void *
 work(void *opaque)
 {
     qm_outlet *o = opaque;
-    int side[2] = {-1, -1};
     qm_unpack_room room = {0};
     uint64_t number;
     qm_delivery *d;
     bool goes_on = true;
 
-    if (o->is_pipe && !qm__crew_pipe(side))
-        side[0] = side[1] = -1; /* it copies while it has the turn */
     while (goes_on && (d = get_one(o, &number)) != NULL) {
-        uint32_t length = d->chunk.raw_length, aside;
         const uint8_t *raw;
         GError *why = NULL;
 
@@ -158,15 +129,10 @@ work(void *opaque)
             finish(o, why);
             break;
         }
-        aside = put_aside(side[1], raw, length);
-        goes_on = get_turn(o, number) &&
-                  hand_on(o, side[0], aside, raw, length, &why);
+        goes_on =
+            get_turn(o, number) && hand_on(o, raw, d->chunk.raw_length, &why);
         if (goes_on || why != NULL)
             finish(o, why);
-    }
-    if (side[0] >= 0) {
-        (void) close(side[0]); /* a pipe has nothing to report */
-        (void) close(side[1]);
     }
     qm__unpack_room_clear(&room);
     return NULL;
@@ -179,11 +145,9 @@ qm__outlet_new(int fd, unsigned threads)
 {
     unsigned n = AHEAD * MIN(threads, QM_CREW_MAX) + 1;
     qm_outlet *o = g_malloc0(sizeof *o + n * sizeof o->ring[0]);
-    struct stat s;
 
     o->fd = fd;
     o->n = n;
-    o->is_pipe = fstat(fd, &s) == 0 && S_ISFIFO(s.st_mode);
     qm__crew_init(&o->crew);
     if (qm__crew_start(&o->crew, threads, work, o) > 0)
         return o;

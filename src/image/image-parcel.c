@@ -134,7 +134,7 @@ void
 qm__unpack_room_clear(qm_unpack_room *room)
 {
     g_clear_pointer(&room->plain, g_free);
-    g_clear_pointer(&room->raw, g_free);
+    qm__pages_clear(&room->raw);
 }
 
 bool
@@ -153,21 +153,19 @@ need_decompressor(void)
     return g_private_get(&decompressor);
 }
 
-/* Decompresses into room->raw. */
 static bool
-decode(const qm_chunk *c, const uint8_t *payload, qm_unpack_room *room)
+decode(const qm_chunk *c, const uint8_t *payload, uint8_t *raw)
 {
-    int n;
-
-    if (room->raw == NULL)
-        room->raw = g_malloc(QM_CHUNK_PAYLOAD);
     if (c->codec == QM_CODEC_ZSTD)
-        return ZSTD_decompressDCtx(need_decompressor(), room->raw,
-                                   QM_CHUNK_PAYLOAD, payload,
-                                   c->stored_length) == c->raw_length;
-    n = LZ4_decompress_safe((const char *) payload, (char *) room->raw,
-                            (int) c->stored_length, QM_CHUNK_PAYLOAD);
-    return n >= 0 && (uint32_t) n == c->raw_length;
+        return ZSTD_decompressDCtx(need_decompressor(), raw, c->raw_length,
+                                   payload, c->stored_length) == c->raw_length;
+    if (c->codec == QM_CODEC_LZ4)
+        return LZ4_decompress_safe((const char *) payload, (char *) raw,
+                                   (int) c->stored_length,
+                                   (int) c->raw_length) == (int) c->raw_length;
+    if (payload != raw)
+        memcpy(raw, payload, c->raw_length);
+    return true;
 }
 
 bool
@@ -175,22 +173,21 @@ qm__chunk_unpack(const qm_chunk *c, const qm_image_cipher *cipher,
                  const uint8_t *payload, qm_unpack_room *room,
                  const uint8_t **ret_raw, GError **error)
 {
+    uint8_t *raw = qm__pages_take(&room->raw, c->raw_length), *plain;
     g_autoptr(GError) why = NULL;
 
     if (c->cipher != QM_CIPHER_NONE) {
         if (room->plain == NULL)
             room->plain = g_malloc(QM_CHUNK_PAYLOAD);
-        if (!qm__image_unseal(cipher, c, payload, room->plain, &why))
+        plain = c->codec == QM_CODEC_NONE ? raw : room->plain;
+        if (!qm__image_unseal(cipher, c, payload, plain, &why))
             return qm__chunk_damaged(c->image_id, c->sequence, why->message,
                                      error);
-        payload = room->plain;
+        payload = plain;
     }
-    if (c->codec != QM_CODEC_NONE) {
-        if (!decode(c, payload, room))
-            return qm__chunk_damaged(c->image_id, c->sequence,
-                                     "it does not decompress", error);
-        payload = room->raw;
-    }
-    *ret_raw = payload;
+    if (!decode(c, payload, raw))
+        return qm__chunk_damaged(c->image_id, c->sequence,
+                                 "it does not decompress", error);
+    *ret_raw = raw;
     return true;
 }

@@ -10,6 +10,7 @@
  */
 #include <sys/uio.h>
 #include "image-crypt.h"
+#include "image-pages.h"
 
 typedef struct qm_parcel qm_parcel;
 struct qm_parcel {
@@ -48,7 +49,7 @@ void qm__parcel_label(qm_parcel *p, const uint8_t *vm_uuid);
 /* Room for one chunk. */
 typedef struct {
     uint8_t *plain; /* after decryption */
-    uint8_t *raw;   /* after decompression */
+    qm_pages raw;
 } qm_unpack_room;
 
 /* Sets CORRUPT; returns false. */
@@ -57,7 +58,7 @@ bool qm__chunk_damaged(uint64_t image_id, uint64_t sequence, const char *what,
 void qm__unpack_room_clear(qm_unpack_room *room);
 /* Is the payload all there, and as it was written? */
 bool qm__chunk_is_whole(const qm_chunk *c, const uint8_t *payload);
-/* @ret_raw: c->raw_length bytes, in @payload or in @room.  CORRUPT. */
+/* @ret_raw: c->raw_length bytes, for qm__pages_write().  CORRUPT. */
 bool qm__chunk_unpack(const qm_chunk *c, const qm_image_cipher *cipher,
                       const uint8_t *payload, qm_unpack_room *room,
                       const uint8_t **ret_raw, GError **error);

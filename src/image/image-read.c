@@ -278,7 +278,7 @@ write_out(qm_image_reader *r, int fd, const uint8_t *data, uint32_t length,
           const qm_ahead_patience *p, GError **error)
 {
     while (length > 0) {
-        ssize_t n = write(fd, data, length);
+        ssize_t n = qm__pages_write(fd, data, length);
 
         if (n >= 0) {
             data += n;

@@ -21,6 +21,8 @@ src_libqmcore_la_SOURCES += \
 	src/image/image-outlet.h \
 	src/image/image-pack.c \
 	src/image/image-pack.h \
+	src/image/image-pages.c \
+	src/image/image-pages.h \
 	src/image/image-parcel.c \
 	src/image/image-parcel.h \
 	src/image/image-read.c \

@@ -68,7 +68,7 @@ on_message(gint fd, GIOCondition condition, gpointer data)
     qm_message m;
 
     while (qm__peer_next(n->peer, &m)) {
-        qm__clocks_answer(n->peer, &m);
+        qm__clocks_answer(n->peer, n->self, &m);
         qm__rehearsals_handle(n->peer, n->self, &m);
         qm__moves_handle(n->moves, &m);
         qm__requests_handle(n->self, &m);
