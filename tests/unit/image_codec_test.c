@@ -110,6 +110,19 @@ a_short_gap_on_a_full_link_keeps_the_level(void **state)
     assert_true(qm__codec_level(&c) < 1);
 }
 
+/* Memory that compresses badly fills the link, and is slow at any level. */
+static void
+a_full_link_brings_level_1_back(void **state)
+{
+    qm_codec_choice c = {.step = -2, .last_step = -2};
+
+    assert_int_equal(qm__codec_level(&c), -7);
+    (void) run_round(&c, &(host){200, 1, false});
+    assert_int_equal(qm__codec_level(&c), -3);
+    (void) run_round(&c, &(host){100, 1, false});
+    assert_int_equal(qm__codec_level(&c), 1);
+}
+
 int
 main(void)
 {
@@ -117,6 +130,7 @@ main(void)
         cmocka_unit_test(is_near_the_best_level_everywhere),
         cmocka_unit_test(follows_link_and_memory),
         cmocka_unit_test(a_short_gap_on_a_full_link_keeps_the_level),
+        cmocka_unit_test(a_full_link_brings_level_1_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

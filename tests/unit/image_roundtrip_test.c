@@ -292,6 +292,57 @@ through_slow_pipes(void **state)
     assert_int_equal(qm__image_read_bytes(r), qm__image_written(w));
 }
 
+/* Moves the stream's pages into other pipes, and reads them only at its end. */
+static void *
+hoard(void *opaque)
+{
+    const pipe_end *p = opaque;
+    g_autoptr(GArray) pipes = g_array_new(FALSE, FALSE, sizeof(int));
+    g_autofree uint8_t *found = g_malloc(p->length);
+    size_t have = 0;
+    ssize_t n;
+
+    do {
+        int ends[2];
+
+        g_assert(pipe2(ends, O_CLOEXEC) == 0);
+        n = splice(p->fd, NULL, ends[1], NULL, MIB, 0);
+        g_assert(n >= 0 && close(ends[1]) == 0);
+        g_array_append_val(pipes, ends[0]);
+    } while (n > 0);
+    for (guint i = 0; i < pipes->len; i++) {
+        int fd = g_array_index(pipes, int, i);
+
+        n = read(fd, found + have, p->length - have);
+        g_assert(n >= 0 && close(fd) == 0);
+        have += (size_t) n;
+    }
+    g_assert(close(p->fd) == 0);
+    return GINT_TO_POINTER(have == p->length &&
+                           memcmp(found, p->data, have) == 0);
+}
+
+static void
+pages_in_a_pipe_never_change(void **state)
+{
+    size_t length = 7 * MIB + 321;
+    g_autoptr(fake_store) f = fake_store_new(20 * MIB, MIB);
+    g_autofree uint8_t *data = stream_new(length, STREAM_MIXED);
+    g_autoptr(qm_image_reader) r =
+        qm__image_reader_new(&f->base, image_vm, IMAGE_ID);
+    pipe_end end = {data, length, -1};
+    GThread *thread;
+    int fd;
+
+    image_save_as(f, IMAGE_ID, QM_CODEC_ZSTD, data, length);
+    qm__image_reader_threads(r, image_threads);
+    make_pipe(&fd, &end.fd, false);
+    thread = g_thread_new("hoard", hoard, &end);
+    CHECK_OK(qm__image_read_to(r, fd, false, SOON, NULL, NULL, &err));
+    assert_int_equal(close(fd), 0);
+    assert_non_null(g_thread_join(thread));
+}
+
 typedef struct {
     char *path;
     const char *text;
@@ -427,6 +478,7 @@ main(void)
         cmocka_unit_test(flushes_go_on_beside_the_copy),
         cmocka_unit_test(stream_can_be_continued),
         cmocka_unit_test(through_slow_pipes),
+        cmocka_unit_test(pages_in_a_pipe_never_change),
         cmocka_unit_test(fifo_without_writer_is_waited_for),
         cmocka_unit_test(store_is_served_without_events),
         cmocka_unit_test(full_chunks_are_read_whole),
