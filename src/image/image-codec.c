@@ -34,15 +34,16 @@ next_step(const qm_codec_choice *c, const qm_codec_round *r)
                       DEFAULT + c->step + 1 < (int) G_N_ELEMENTS(levels));
 }
 
-/* A step that made it slower is taken back, and tried less and less often.  On
- * a link that stays full, only other memory can have slowed a higher level. */
+/* A step that made it slower is taken back, and tried less and less often.  But
+ * up to the default, a link that stays full blames the memory, not the level.
+ */
 void
 qm__codec_judge(qm_codec_choice *c, const qm_codec_round *r)
 {
     double speed = (double) r->raw / (double) MAX(r->elapsed, 1);
     bool full = r->waited > r->elapsed / 4;
     bool worse = c->step != c->last_step && speed < c->last_speed * 0.9 &&
-                 !(full && c->step > c->last_step);
+                 !(full && c->step > c->last_step && c->step <= 0);
 
     c->link_full = full;
     c->full_lately =

@@ -25,8 +25,8 @@ DEST = pathlib.Path(os.environ.get("QM_DEST", BUILD / "dest"))
 LAB = str(SRC / "tests/lab/lab")
 PATIENCE = int(os.environ.get("QM_PATIENCE", 3))  # tests/lab/cmd/exec.sh
 SHARED = "/srv/quickmig"  # the shared directory as nodes see it
-IDLE = re.compile(r"^(\w+ +\d+ [\d:.]+) .*State transition \S+ -> S_IDLE",
-                  re.MULTILINE)
+IDLE = re.compile(r"^(\w+ +\d+ [\d:.]+) .*State transition "
+                  r"(\S+ -> S_IDLE|S_IDLE -> )", re.MULTILINE)
 SINK = ("10.77.0.254", 4444)  # at the switch: takes connections, reads nothing
 EVENT = re.compile(r"event (\S+) at (\d+\.\d+) for domain '?([^'\s:]+)")
 
@@ -84,6 +84,7 @@ class PacemakerLog:
 
     def __init__(self, directory):
         self.dir, self.offsets, self.idle = directory, {}, []
+        self.busy_since = 0
 
     def news(self):
         """Each node's new whole lines."""
@@ -95,9 +96,13 @@ class PacemakerLog:
             yield text
 
     def idle_times(self, since):
-        self.idle += (pacemaker_time(stamp, time.time())
-                      for text in self.news() if "-> S_IDLE" in text
-                      for stamp in IDLE.findall(text))
+        for text in self.news():
+            for stamp, state in IDLE.findall(text) if "S_IDLE" in text else ():
+                when = pacemaker_time(stamp, time.time())
+                if state.endswith("S_IDLE"):
+                    self.idle.append(when)
+                else:
+                    self.busy_since = max(self.busy_since, when)
         return sorted(t for t in self.idle if t >= since)
 
 
@@ -236,7 +241,9 @@ class Lab:
         follows; when that was. crm_resource --wait sleeps for seconds."""
         def idle():
             times = self.idle_times(since)
-            return times and time.time() - times[-1] > 0.5 and any(
+            if not times or times[-1] < self.log.busy_since:
+                return None  # crmadmin would take the CPUs from a migration
+            return time.time() - times[-1] > 0.5 and any(
                 self.on(node, "crmadmin", "-qS", node, check=False) == "S_IDLE"
                 for node in self.nodes) and times[-1]
         return wait_until(300, "an idle cluster", idle, 0.3)
