@@ -22,7 +22,7 @@ from report import table
 LOADS = {"idle": [FullCache] * 4,
          "mixed": [FullCache, FullCache, Incompressible, Postgres]}
 SLOW, FAST = "400mbit", "1gbit"
-SLOWEST = "200mbit"  # two shared CPUs are not the limit there
+SLOWEST = "200mbit"  # two shared CPUs matter least there
 ZSTD = "--unsafe --parallel --compressed --comp-methods zstd"
 COLUMNS = ("seconds", "downtime_ms", "worst_ms", "mib", "cpu")
 

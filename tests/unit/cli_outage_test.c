@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "cli/print.h"
 #include "cli/status.h"
+#include "ops/diagnose/blocker.h"
 #include "ops/diagnose/outage.h"
 #include "unit.h"
 #include "models.h"
@@ -245,6 +246,18 @@ earlier_fencing_failures(void **state)
     assert_true(qm__fencing_failed_since(s, "n3", later));
 }
 
+static void
+libvirt_names_a_missing_network(void **state)
+{
+    g_autofree char *fix =
+        qm__host_fix("Network not found: no network with matching name 'lan-2'",
+                     "n2", "web");
+
+    assert_non_null(fix);
+    assert_true(g_str_has_prefix(fix, "virsh net-define lan-2.xml && "));
+    assert_true(g_str_has_suffix(fix, "set web network_map=n2:lan-2=NAME"));
+}
+
 int
 main(void)
 {
@@ -253,6 +266,7 @@ main(void)
         cmocka_unit_test(boots),
         cmocka_unit_test(in_a_cluster),
         cmocka_unit_test(what_helps),
+        cmocka_unit_test(libvirt_names_a_missing_network),
         cmocka_unit_test(earlier_fencing_failures),
         cmocka_unit_test(brief_status_names_nodes),
         cmocka_unit_test(brief_status_fits),
