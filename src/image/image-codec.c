@@ -34,9 +34,8 @@ next_step(const qm_codec_choice *c, const qm_codec_round *r)
                       DEFAULT + c->step + 1 < (int) G_N_ELEMENTS(levels));
 }
 
-/* A step that made it slower is taken back, and tried less and less often.  But
- * up to the default, a link that stays full blames the memory, not the level.
- */
+/* A step that made it slower is taken back, and tried less and less often.  Up
+ * to the default level, not on a full link: there the memory was the cause. */
 void
 qm__codec_judge(qm_codec_choice *c, const qm_codec_round *r)
 {

@@ -45,8 +45,8 @@ void qm__crew_heard(qm_crew *c);
 bool qm__crew_await(qm_crew *c, int fd, short events);
 
 /* A thread's own pipe, non-blocking, with room for a chunk.  Pages of another
- * pipe are moved into it in no time, where copying them would take
- * the turn from others.  false: there is none. */
+ * pipe are moved into it in no time, where copying them would take the turn
+ * from others.  false: there is none. */
 bool qm__crew_pipe(int *ret_ends);
 
 #endif

@@ -101,7 +101,8 @@ qm__overlooked_guests_report(const char *node, int64_t ask_until,
     return true;
 }
 
-/* The agent finds the vault and the secret in this node's note of the VM. */
+/* The agent finds the vault and the secret in this node's note of the VM.  By
+ * default it saves a guest that is not disabled. */
 static void
 begin_save(const char *resource)
 {
@@ -114,7 +115,6 @@ begin_save(const char *resource)
                 "of that: saving the guest",
                 resource);
     env = g_environ_setenv(env, "OCF_RESOURCE_INSTANCE", resource, TRUE);
-    env = g_environ_setenv(env, "OCF_RESKEY_stop_action", "save", TRUE);
     env = g_environ_setenv(env, "OCF_RESKEY_CRM_meta_timeout", SAVE_MS, TRUE);
     if (!g_spawn_async("/", argv, env,
                        G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_STDOUT_TO_DEV_NULL |
