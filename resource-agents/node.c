@@ -18,6 +18,7 @@
 #include <unistd.h>
 #include <quickmig/error.h>
 #include "agent.h"
+#include "launch.h"
 #include "base/log.h"
 #include "base/daemon.h"
 #include "base/each.h"
@@ -312,25 +313,34 @@ end(const char *pid, int64_t kill_at)
     (void) close(fd);
 }
 
-/* A failed stop would get the node fenced, which saves no guest either. */
+static bool
+report_until(const char *node, int64_t ask_until, int64_t deadline)
+{
+    g_autoptr(GError) why = NULL;
+
+    do {
+        g_clear_error(&why);
+        (void) qm__lift_limits();
+    } while (!qm__overlooked_guests_report(node, ask_until, deadline, &why) &&
+             qm__poll_again(LOOK_MS * QM_MS, deadline));
+    if (why != NULL)
+        qm__warning("cannot check that Pacemaker knows of each guest here: %s",
+                    why->message);
+    return why == NULL;
+}
+
+/* A failed stop would get the node fenced, which saves no guest either.  Only a
+ * report makes the shutdown wait for a long save, so it is tried to the end. */
 static void
 report_overlooked_guests(const qm_timeouts *t)
 {
     const char *node = g_getenv(QM_SCHEDULED);
-    g_autoptr(GError) why = NULL;
 
-    if (node == NULL)
-        return; /* run by hand, so no shutdown follows */
-    do {
-        g_clear_error(&why);
-        (void) qm__lift_limits();
-    } while (!qm__overlooked_guests_report(node, t->storage, t->work, &why) &&
-             qm__poll_again(LOOK_MS * QM_MS, t->work));
-    if (why == NULL)
+    /* Without a node it is run by hand, so no shutdown follows. */
+    if (node == NULL || report_until(node, t->storage, t->work))
         return;
-    qm__warning("cannot check that Pacemaker knows of each guest here: %s",
-                why->message);
-    qm__overlooked_guests_save(t->end);
+    qm__overlooked_guests_save(QM_AGENT_PROGRAM);
+    (void) report_until(node, t->fallback, t->end);
 }
 
 static int

@@ -11,8 +11,6 @@
  * If Pacemaker takes no report, the VM's stop is run without it.
  */
 #include "config.h"
-#include <sys/wait.h>
-#include <unistd.h>
 #include "base/daemon.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -26,9 +24,7 @@
 #include "pacemaker/migration-history.h"
 #include "virt/vm.h"
 
-#define AGENT      QM_LIBEXECDIR "/quickmig/VirtualMachine"
-#define SAVE_MS    "3600000" /* nobody kills this stop */
-#define LOOK_AGAIN (50 * QM_MS)
+#define SAVE_MS "3600000" /* nobody kills this stop */
 
 /* A needless report costs the guest a pause, and a missing one its memory. */
 static bool
@@ -104,10 +100,10 @@ qm__overlooked_guests_report(const char *node, int64_t ask_until,
 /* The agent finds the vault and the secret in this node's note of the VM.  By
  * default it saves a guest that is not disabled. */
 static void
-begin_save(const char *resource)
+begin_save(const char *agent, const char *resource)
 {
-    char agent[] = AGENT, stop[] = "stop";
-    char *argv[] = {agent, stop, NULL};
+    g_autofree char *program = g_strdup(agent);
+    char stop[] = "stop", *argv[] = {program, stop, NULL};
     g_auto(GStrv) env = qm__reporter_environment();
     g_autoptr(GError) why = NULL;
 
@@ -117,22 +113,17 @@ begin_save(const char *resource)
     env = g_environ_setenv(env, "OCF_RESOURCE_INSTANCE", resource, TRUE);
     env = g_environ_setenv(env, "OCF_RESKEY_CRM_meta_timeout", SAVE_MS, TRUE);
     if (!g_spawn_async("/", argv, env,
-                       G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_STDOUT_TO_DEV_NULL |
-                           G_SPAWN_STDERR_TO_DEV_NULL,
+                       G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL,
                        qm__leave_group, NULL, NULL, &why))
         qm__error("%s cannot be saved: %s", resource, why->message);
 }
 
 void
-qm__overlooked_guests_save(int64_t deadline)
+qm__overlooked_guests_save(const char *agent)
 {
     g_auto(GStrv) resources = NULL;
 
-    if (!find_arrivals(&resources, NULL) || resources[0] == NULL)
-        return;
-    for (char **r = resources; *r != NULL; r++)
-        begin_save(*r);
-    while (waitpid(-1, NULL, WNOHANG) >= 0 &&
-           qm__poll_again(LOOK_AGAIN, deadline))
-        ;
+    if (find_arrivals(&resources, NULL))
+        for (char **r = resources; *r != NULL; r++)
+            begin_save(agent, *r);
 }

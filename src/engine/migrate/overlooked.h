@@ -11,8 +11,8 @@
  * After @ask_until, each such guest counts as overlooked. */
 bool qm__overlooked_guests_report(const char *node, int64_t ask_until,
                                   int64_t deadline, GError **error);
-/* When that has failed: saves each such guest.  A save that has not ended at
- * @deadline continues in the background. */
-void qm__overlooked_guests_save(int64_t deadline);
+/* When that has failed: runs @agent's stop of each such guest in the
+ * background. */
+void qm__overlooked_guests_save(const char *agent);
 
 #endif
